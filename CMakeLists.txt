@@ -21,7 +21,7 @@ else()
   enable_testing()
   set(flotilla_folders base raft storage sharding kv backup proto node health server client cli
       bench chaos/programs packaging)
-  if(GTest_FOUND)
+  if(GTest_FOUND AND HTTPLIB_FOUND)
     list(APPEND flotilla_folders tests)
   endif()
 endif()

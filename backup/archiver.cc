@@ -8,26 +8,27 @@
 #include "backup/log_cut.h"
 #include "base/check.h"
 #include "base/crc32c.h"
+#include "base/limit.h"
 #include "base/status_macros.h"
 
 namespace flotilla::backup {
 
 namespace {
 
-constexpr int kPointTries = 50;
-constexpr int kCopyTries = 5;
-constexpr Duration kPoll = std::chrono::milliseconds(10);
+FLOTILLA_LIMIT(int, kPointTries, 50, 20);
+FLOTILLA_LIMIT(int, kCopyTries, 5, 3);
+FLOTILLA_LIMIT(Duration, kPoll, 10ms, 5ms);
 // A replica keeps its log for a reader only within its budget, and while it hears of the reader.
-constexpr Duration kKeepUpEvery = std::chrono::seconds(2);
-constexpr size_t kLogFileBytes = 16 << 20;
+FLOTILLA_LIMIT(Duration, kKeepUpEvery, 2s, 100ms);
+FLOTILLA_LIMIT(size_t, kLogFileBytes, 16 << 20, 1);
 // A log below this size is replayed quickly, however small its checkpoint.
-constexpr uint64_t kShortLogBytes = 64 << 20;
+FLOTILLA_LIMIT(uint64_t, kShortLogBytes, 64 << 20, 1);
 // The entries of an idle cluster wait in memory for this long. If they are lost with this process,
 // the next one may have to copy checkpoints.
-constexpr Duration kIdleCommitEvery = std::chrono::hours(1);
-constexpr uint64_t kCheckedBytesPerPoint = 4 << 20;
+FLOTILLA_LIMIT(Duration, kIdleCommitEvery, 1h, 1s);
+FLOTILLA_LIMIT(uint64_t, kCheckedBytesPerPoint, 4 << 20, 1);
 constexpr uint64_t kLeastBytesPerFile = 4 << 10;
-constexpr Duration kLockPatience = std::chrono::minutes(1);
+FLOTILLA_LIMIT(Duration, kLockPatience, 1min, 10s);
 
 uint32_t ChecksumOf(const raft::Entry& entry) { return Crc32c(EncodeEntries({&entry, 1})); }
 
@@ -122,7 +123,7 @@ absl::StatusOr<bool> Archiver::TryPoint() {
   return true;
 }
 
-// Data folders that were put back from a copy have the same cluster id and indexes, but other
+// Data directories that were put back from a copy have the same cluster id and indexes, but other
 // entries. The log goes on only behind an entry that the cluster and the backup have in common.
 absl::Status Archiver::CheckHistory(ShardId shard) {
   absl::Status forked = absl::FailedPreconditionError(
@@ -187,7 +188,7 @@ absl::StatusOr<std::vector<Mark>> Archiver::TakeMarks(const Cluster::Layout& lay
   std::vector<Mark> marks;
   for (const sharding::ShardDescriptor& shard : layout.shards) {
     FLOTILLA_ASSIGN_OR_RETURN(const Cluster::Probe probe, cluster_.ProbeShard(shard.shard));
-    marks.push_back({.shard = shard.shard, .arc = shard.arc, .floor = probe.index});
+    marks.push_back({.shard = shard.shard, .slot_range = shard.slot_range, .floor = probe.index});
   }
   std::vector<WallTime> clocks;
   for (const Mark& mark : marks) {
@@ -210,7 +211,7 @@ absl::StatusOr<bool> Archiver::CopyLogsPast(const std::vector<Mark>& marks) {
   Cuts needed;
   for (const Mark& mark : marks) {
     FLOTILLA_ASSIGN_OR_RETURN(const Cluster::Probe probe, cluster_.ProbeShard(mark.shard));
-    if (probe.arc != mark.arc) return false;
+    if (probe.slot_range != mark.slot_range) return false;
     needed[mark.shard] = std::max(probe.index, mark.end);
   }
   for (const Mark& mark : marks) {

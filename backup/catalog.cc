@@ -64,12 +64,12 @@ absl::Status Catalog::LoadOnce(Store& store) {
 }
 
 absl::Status Catalog::LoadNewPoints(Store& store) {
-  FLOTILLA_ASSIGN_OR_RETURN(const std::vector<std::string> names, store.List(kPointsFolder));
+  FLOTILLA_ASSIGN_OR_RETURN(const std::vector<std::string> names, store.List(kPointsDir));
   uint64_t last = 0;
   for (const std::string& name : names) {
     // A writer that was interrupted leaves a temporary file.
     const uint64_t number = NumberInName(name).value_or(0);
-    if (JoinPath(kPointsFolder, name) == NameOfPoint(number)) last = std::max(last, number);
+    if (JoinPath(kPointsDir, name) == NameOfPoint(number)) last = std::max(last, number);
   }
   uint64_t number = points_.empty() ? 0 : points_.back().number;
   while (damage_.ok() && ++number <= last) {

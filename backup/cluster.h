@@ -27,7 +27,7 @@ class Cluster {
   };
   struct Probe {
     LogIndex index;  // of the last write that was acknowledged before the call, at least
-    sharding::Arc arc;
+    sharding::SlotRange slot_range;
     WallTime now;  // by the clock of the node that answered
   };
   struct Entries {

@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "backup/hint.h"
 #include "base/check.h"
+#include "base/limit.h"
 #include "base/status_macros.h"
 #include "kv/redis/reply.h"
 #include "sharding/slot.h"
@@ -20,7 +21,7 @@ using Replies = std::vector<std::string>;
 
 constexpr std::string_view kZeroReply = ":0\r\n";
 // Each part renews it.
-constexpr std::chrono::milliseconds kTemporaryKeyTtl = std::chrono::minutes(10);
+FLOTILLA_LIMIT(std::chrono::milliseconds, kTemporaryKeyTtl, 10min, 2min);
 constexpr size_t kTemporarySuffixBytes = 17;
 // Limits the number of tiny fields in a part.
 constexpr size_t kBytesPerField = 32;
@@ -44,7 +45,7 @@ absl::Status CheckReplies(const Replies& replies) {
 }
 
 // RENAME needs both keys in one slot. Adding a hash tag could leave the range on which the user has
-// rights, so this searches for a suffix instead. It takes 16,384 tries on average.
+// permissions, so this searches for a suffix instead. It takes 16,384 tries on average.
 std::string TemporaryKeyIn(sharding::Slot slot, std::string name, Random& random) {
   const size_t stem = name.size();
   for (uint64_t number = random.Next();; ++number) {

@@ -11,6 +11,7 @@
 #include "backup/hint.h"
 #include "backup/restore.h"
 #include "base/coding.h"
+#include "base/limit.h"
 #include "base/status_macros.h"
 #include "kv/expiry.h"
 #include "kv/rows/rows.h"
@@ -19,9 +20,9 @@ namespace flotilla::backup {
 
 namespace {
 
-constexpr size_t kKeysInFlightMax = 512;
-constexpr size_t kKeyBytesInFlightMax = 16 << 20;
-constexpr size_t kLargeHashBytes = 1 << 20;
+FLOTILLA_LIMIT(size_t, kKeysInFlightMax, 512, 1);
+FLOTILLA_LIMIT(size_t, kKeyBytesInFlightMax, 16 << 20, 1);
+FLOTILLA_LIMIT(size_t, kLargeHashBytes, 1 << 20, 16);
 
 std::string NameInMessage(std::string_view key) {
   constexpr size_t kShownBytes = 100;

@@ -1,5 +1,5 @@
 // Restores the keys of a prefix into a cluster that is in use. The cluster sees ordinary writes, so
-// the keys get new versions, and the caller needs only the rights to read and write them.
+// the keys get new versions, and the caller needs only the permissions to read and write them.
 #ifndef FLOTILLA_BACKUP_LIVE_RESTORE_H_
 #define FLOTILLA_BACKUP_LIVE_RESTORE_H_
 

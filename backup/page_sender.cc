@@ -4,6 +4,7 @@
 
 #include "backup/hint.h"
 #include "base/check.h"
+#include "base/limit.h"
 #include "base/status_macros.h"
 
 namespace flotilla::backup {
@@ -12,19 +13,20 @@ namespace {
 
 using kv::RestorePage;
 
-constexpr size_t kPageBytes = 512 << 10;
-constexpr size_t kBufferedBytesMax = 64 << 20;
+FLOTILLA_LIMIT(size_t, kPageBytes, 512 << 10, 1);
+FLOTILLA_LIMIT(size_t, kBufferedBytesMax, 64 << 20, 1);
 constexpr size_t kBytesPerRow = 32;
 // The shard map shows a split within moments.
-constexpr int kSplitWaits = 300;
-constexpr Duration kSplitWait = std::chrono::milliseconds(100);
+FLOTILLA_LIMIT(int, kSplitWaits, 300, 200);
+FLOTILLA_LIMIT(Duration, kSplitWait, 100ms, 50ms);
 
 }  // namespace
 
 PageSender::PageSender(Cluster& cluster, Cluster::Layout layout, uint64_t restore_id)
     : cluster_(cluster), layout_(std::move(layout)), restore_id_(restore_id) {
   for (const sharding::ShardDescriptor& shard : layout_.shards) {
-    buffers_.push_back({.page = {.step = RestorePage::Step::kRows, .arc = shard.arc}});
+    buffers_.push_back(
+        {.page = {.step = RestorePage::Step::kRows, .slot_range = shard.slot_range}});
   }
 }
 
@@ -32,7 +34,7 @@ absl::Status PageSender::TellAll(const RestorePage& step) {
   // A step must not overtake rows.
   FLOTILLA_CHECK_EQ(buffered_bytes_, size_t{0});
   absl::Status told =
-      ForEachShard(sharding::Arc(), [&](const auto& shard) { return Send(shard, step); });
+      ForEachShard(sharding::SlotRange(), [&](const auto& shard) { return Send(shard, step); });
   // A shard that has yet to begin proves that no row has left. So the others may serve again.
   if (absl::IsFailedPrecondition(told) && step.step <= RestorePage::Step::kBegin) {
     told.Update(TellAll({.step = RestorePage::Step::kCancel}));
@@ -71,9 +73,9 @@ absl::Status PageSender::Add(RestorePage::Field field) {
 
 PageSender::Buffer& PageSender::BufferOf(std::string_view key) {
   const sharding::Slot slot = sharding::SlotOf(key);
-  const auto buffer = std::ranges::lower_bound(buffers_, slot, {},
-                                               [](const Buffer& one) { return one.page.arc.last; });
-  // Cluster::GetLayout returns only arcs that cover the ring.
+  const auto buffer = std::ranges::lower_bound(
+      buffers_, slot, {}, [](const Buffer& one) { return one.page.slot_range.last; });
+  // Cluster::GetLayout returns only slot ranges that cover the ring.
   FLOTILLA_CHECK(buffer != buffers_.end());
   return *buffer;
 }
@@ -94,10 +96,10 @@ absl::Status PageSender::Flush() {
 }
 
 absl::Status PageSender::Flush(Buffer& buffer) {
-  FLOTILLA_RETURN_IF_ERROR(ForEachShard(buffer.page.arc, [&](const auto& shard) {
+  FLOTILLA_RETURN_IF_ERROR(ForEachShard(buffer.page.slot_range, [&](const auto& shard) {
     RestorePage page = buffer.page;
     const auto is_foreign = [&](const auto& row) {
-      return !shard.arc.Contains(sharding::SlotOf(row.key));
+      return !shard.slot_range.Contains(sharding::SlotOf(row.key));
     };
     std::erase_if(page.keys, is_foreign);
     std::erase_if(page.fields, is_foreign);
@@ -112,10 +114,10 @@ absl::Status PageSender::Flush(Buffer& buffer) {
 
 absl::Status PageSender::Send(const SessionMerge& sessions) {
   FLOTILLA_CHECK_EQ(buffered_bytes_, size_t{0});
-  return ForEachShard(sharding::Arc(), [&](const auto& shard) -> absl::Status {
+  return ForEachShard(sharding::SlotRange(), [&](const auto& shard) -> absl::Status {
     RestorePage page{.step = RestorePage::Step::kRows};
     size_t bytes = 0;
-    for (RestorePage::Session& session : sessions.For(shard.arc)) {
+    for (RestorePage::Session& session : sessions.For(shard.slot_range)) {
       bytes += kBytesPerRow + session.answers.size();
       page.sessions.push_back(std::move(session));
       if (bytes < kPageBytes) continue;
@@ -127,14 +129,14 @@ absl::Status PageSender::Send(const SessionMerge& sessions) {
   });
 }
 
-absl::Status PageSender::ForEachShard(const sharding::Arc& arc, ShardWork work) {
+absl::Status PageSender::ForEachShard(const sharding::SlotRange& slot_range, ShardWork work) {
   int waits = 0;
-  for (sharding::Slot next = arc.first; next <= arc.last;) {
+  for (sharding::Slot next = slot_range.first; next <= slot_range.last;) {
     const sharding::ShardDescriptor shard = *std::ranges::lower_bound(
-        layout_.shards, next, {}, [](const auto& one) { return one.arc.last; });
+        layout_.shards, next, {}, [](const auto& one) { return one.slot_range.last; });
     absl::Status done = work(shard);
     if (done.ok()) {
-      next.value = shard.arc.last.value + 1;
+      next.value = shard.slot_range.last.value + 1;
     } else if (absl::IsOutOfRange(done) && ++waits < kSplitWaits) {
       cluster_.Pause(kSplitWait);
       FLOTILLA_ASSIGN_OR_RETURN(layout_, cluster_.GetLayout());
@@ -147,7 +149,7 @@ absl::Status PageSender::ForEachShard(const sharding::Arc& arc, ShardWork work) 
 
 absl::Status PageSender::Send(const sharding::ShardDescriptor& shard, RestorePage page) {
   page.id = restore_id_;
-  page.arc = shard.arc;
+  page.slot_range = shard.slot_range;
   FLOTILLA_ASSIGN_OR_RETURN(const kv::CommandResult result, cluster_.Restore(shard.shard, page));
   met_unfinished_ |= !result.replayed;
   if (result.code == kv::ResultCode::kOk) return absl::OkStatus();

@@ -41,14 +41,15 @@ class PageSender {
   Buffer& BufferOf(std::string_view key);
   absl::Status Count(Buffer& buffer, size_t bytes);
   absl::Status Flush(Buffer& buffer);
-  // Runs `work` for the shards that have slots of the arc, and again for those of a split one.
-  absl::Status ForEachShard(const sharding::Arc& arc, ShardWork work);
+  // Runs `work` for the shards that have slots of the slot range, and again for those of a split
+  // one.
+  absl::Status ForEachShard(const sharding::SlotRange& slot_range, ShardWork work);
   absl::Status Send(const sharding::ShardDescriptor& shard, kv::RestorePage page);
 
   Cluster& cluster_;
   Cluster::Layout layout_;
   const uint64_t restore_id_;
-  // One for each arc of the first layout, in the order of the ring.
+  // One for each slot range of the first layout, in the order of the ring.
   std::vector<Buffer> buffers_;
   size_t buffered_bytes_ = 0;
   bool met_unfinished_ = false;

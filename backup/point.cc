@@ -6,44 +6,38 @@
 #include "base/coding.h"
 #include "base/crc32c.h"
 #include "base/decimal.h"
+#include "base/field_codec.h"
 #include "base/status_macros.h"
-#include "kv/commands/field_codec.h"
 
 namespace flotilla::backup {
 
 namespace {
 
-constexpr uint8_t kPointKind = 'B';
+constexpr auto kWithOtherPieces = static_cast<uint8_t>(PointVersion::k2);
+constexpr auto kWithTransactions = static_cast<uint8_t>(PointVersion::k3);
+constexpr RecordFormat kPointFormat{'B', kWithTransactions, "backup point"};
 constexpr size_t kDigits = 10;
-constexpr size_t kChecksumBytes = 4;
 
-void PutTime(std::string& out, WallTime time) {
-  PutSignedVarint(out, time.time_since_epoch().count());
+void BaseFields(auto& base, auto& codec) {
+  codec(base.shard, base.index, base.parent);
+  // A parent is older than its child, so the way to a checkpoint has an end.
+  if (!base.parent.is_none()) return codec.Require(base.parent < base.shard);
+  codec(base.log_time, base.node);
+  codec.Nested(base.manifest, storage::EncodeSnapshotManifest, storage::DecodeSnapshotManifest);
+  if (codec.Since(kWithTransactions)) codec(base.first_point);
 }
 
-void PutBase(std::string& out, const Base& base, PointVersion version) {
-  PutVarint(out, base.shard.value());
-  PutVarint(out, base.index.value());
-  PutVarint(out, base.parent.value());
-  if (!base.parent.is_none()) return;
-  PutTime(out, base.log_time);
-  PutVarint(out, base.node.value());
-  PutString(out, storage::EncodeSnapshotManifest(base.manifest));
-  if (version >= PointVersion::k3) PutVarint(out, base.first_point);
-}
-
-absl::StatusOr<Base> TakeBase(Decoder& in, PointVersion version) {
-  Base base{ShardId(in.Varint()), LogIndex(in.Varint()), ShardId(in.Varint())};
-  if (!base.parent.is_none()) {
-    // A parent is older than its child, so the way to a checkpoint has an end.
-    if (base.parent >= base.shard) in.Fail();
-    return base;
-  }
-  base.log_time = WallTime(Duration(in.SignedVarint()));
-  base.node = NodeId(in.Varint());
-  FLOTILLA_ASSIGN_OR_RETURN(base.manifest, storage::DecodeSnapshotManifest(in.String()));
-  if (version >= PointVersion::k3) base.first_point = in.Varint();
-  return base;
+void PointFields(auto& point, auto& codec) {
+  codec(point.cluster, point.number, point.time);
+  codec.Implied(point.has_transactions, codec.Since(kWithTransactions));
+  codec.List(point.marks,
+             [&codec](auto& mark) { codec(mark.shard, mark.slot_range, mark.floor, mark.end); });
+  codec.List(point.bases, [&codec](auto& base) { BaseFields(base, codec); });
+  codec.List(point.pieces, [&codec](auto& piece) {
+    codec(piece.shard, piece.first, piece.last, piece.file, piece.offset, piece.size);
+    codec.Fixed32(piece.crc32c);
+    if (codec.Since(kWithOtherPieces)) codec(piece.point);
+  });
 }
 
 // Names sort as their numbers do.
@@ -56,59 +50,19 @@ std::string Padded(uint64_t number) {
 
 std::string EncodePoint(const Point& point, PointVersion version) {
   if (point.has_transactions) version = PointVersion::k3;
-  std::string out;
-  PutFormatHeader(out, kPointKind, static_cast<uint8_t>(version));
-  PutFixed64(out, point.cluster.value());
-  PutVarint(out, point.number);
-  PutTime(out, point.time);
-  PutVarint(out, point.marks.size());
-  for (const Mark& mark : point.marks) {
-    PutVarint(out, mark.shard.value());
-    kv::PutArc(out, mark.arc);
-    PutVarint(out, mark.floor.value());
-    PutVarint(out, mark.end.value());
-  }
-  PutVarint(out, point.bases.size());
-  for (const Base& base : point.bases) PutBase(out, base, version);
-  PutVarint(out, point.pieces.size());
-  for (const LogPiece& piece : point.pieces) {
-    for (const uint64_t number : {piece.shard.value(), piece.first.value(), piece.last.value(),
-                                  piece.file, piece.offset, piece.size}) {
-      PutVarint(out, number);
-    }
-    PutFixed32(out, piece.crc32c);
-    if (version >= PointVersion::k2) PutVarint(out, piece.point);
-  }
-  PutFixed32(out, Crc32c(out));
-  return out;
+  return WithCrc32c(kPointFormat.Write(static_cast<uint8_t>(version),
+                                       [&](FieldWriter& codec) { PointFields(point, codec); }));
 }
 
 absl::StatusOr<Point> DecodePoint(std::string_view bytes) {
-  const std::string_view body = bytes.substr(0, bytes.size() - kChecksumBytes);
-  if (bytes.size() < kChecksumBytes || Crc32c(body) != LoadFixed32(bytes.data() + body.size())) {
-    return absl::DataLossError("its checksum is wrong");
-  }
-  Decoder in(body);
-  constexpr auto kNewest = static_cast<uint8_t>(PointVersion::k3);
-  FormatHeader header;
-  FLOTILLA_RETURN_IF_ERROR(ReadFormatHeader(in, kPointKind, kNewest, "backup point", &header));
-  Point point{ClusterId(in.Fixed64()), in.Varint(), WallTime(Duration(in.SignedVarint()))};
-  const auto version = static_cast<PointVersion>(header.version);
-  point.has_transactions = version >= PointVersion::k3;
-  for (uint64_t left = in.Varint(); in.ok() && left > 0; --left) {
-    point.marks.push_back(
-        {ShardId(in.Varint()), kv::TakeArc(in), LogIndex(in.Varint()), LogIndex(in.Varint())});
-  }
-  for (uint64_t left = in.Varint(); in.ok() && left > 0; --left) {
-    FLOTILLA_ASSIGN_OR_RETURN(Base base, TakeBase(in, version));
-    point.bases.push_back(std::move(base));
-  }
-  for (uint64_t left = in.Varint(); in.ok() && left > 0; --left) {
-    point.pieces.push_back({ShardId(in.Varint()), LogIndex(in.Varint()), LogIndex(in.Varint()),
-                            point.number, in.Varint(), in.Varint(), in.Varint(), in.Fixed32()});
-    if (version >= PointVersion::k2) point.pieces.back().point = in.Varint();
-  }
-  FLOTILLA_RETURN_IF_ERROR(in.Finish("backup point"));
+  const std::optional<std::string_view> body = WithoutCrc32c(bytes);
+  if (!body.has_value()) return absl::DataLossError("its checksum is wrong");
+  Point point;
+  FLOTILLA_RETURN_IF_ERROR(kPointFormat.Read(*body, [&point](FieldReader& codec) {
+    PointFields(point, codec);
+    if (codec.Since(kWithOtherPieces)) return;
+    for (LogPiece& piece : point.pieces) piece.point = point.number;
+  }));
   return point;
 }
 
@@ -134,15 +88,14 @@ absl::StatusOr<std::vector<raft::Entry>> DecodeEntries(std::string_view bytes, L
   return entries;
 }
 
-std::string NameOfPoint(uint64_t number) { return JoinPath(kPointsFolder, Padded(number)); }
+std::string NameOfPoint(uint64_t number) { return JoinPath(kPointsDir, Padded(number)); }
 
 std::string NameOf(const storage::SnapshotFile& table) {
-  return JoinPath(kTablesFolder,
-                  Padded(table.crc32c) + '-' + Padded(table.size) + '-' + table.name);
+  return JoinPath(kTablesDir, Padded(table.crc32c) + '-' + Padded(table.size) + '-' + table.name);
 }
 
 std::string NameOf(const LogPiece& piece) {
-  return JoinPath(kLogFolder, Padded(piece.point) + '-' + Padded(piece.file));
+  return JoinPath(kLogDir, Padded(piece.point) + '-' + Padded(piece.file));
 }
 
 std::optional<uint64_t> NumberInName(std::string_view name) {

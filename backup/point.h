@@ -49,7 +49,7 @@ struct LogPiece {
 // stamps of the entries between the two tell on which side each lies.
 struct Mark {
   ShardId shard;
-  sharding::Arc arc;
+  sharding::SlotRange slot_range;
   LogIndex floor;
   LogIndex end;
 };
@@ -58,7 +58,7 @@ struct Point {
   ClusterId cluster;
   uint64_t number = 0;  // from 1
   WallTime time;
-  std::vector<Mark> marks;  // their arcs cover the ring
+  std::vector<Mark> marks;  // their slot ranges cover the ring
   std::vector<Base> bases;
   std::vector<LogPiece> pieces;
   // The log up to this point has steps of transactions across shards.
@@ -90,7 +90,7 @@ std::string NameOfPoint(uint64_t number);
 // The name includes size and checksum, so bases share the tables that they have in common.
 std::string NameOf(const storage::SnapshotFile& table);
 std::string NameOf(const LogPiece& piece);
-// The number with which a plain name begins, in all three folders. Other files have none.
+// The number with which a plain name begins, in all three directories. Other files have none.
 std::optional<uint64_t> NumberInName(std::string_view name);
 
 }  // namespace flotilla::backup

@@ -109,7 +109,7 @@ absl::Status RefuseOldWriter(Store& store) {
 // after the files that it names, and before the removal of those that it makes needless.
 class Pruner {
  public:
-  Pruner(FolderStore& store, const Workshop& workshop, const PruneOptions& options, Catalog catalog)
+  Pruner(DirStore& store, const Workshop& workshop, const PruneOptions& options, Catalog catalog)
       : store_(store), workshop_(workshop), options_(options), catalog_(std::move(catalog)) {}
 
   absl::StatusOr<Pruned> Run() {
@@ -223,20 +223,20 @@ class Pruner {
       }
       for (const LogPiece& piece : point->pieces) used.insert(NameOf(piece));
     }
-    FLOTILLA_RETURN_IF_ERROR(RemoveBelow(kTablesFolder, UINT64_MAX, used));
+    FLOTILLA_RETURN_IF_ERROR(RemoveBelow(kTablesDir, UINT64_MAX, used));
     // `create` sees the new first point before it reads again, and it writes only higher numbers.
     lock.reset();
-    // The first point's numbered file stays. Release 0.2.0 would take the folder for empty.
-    FLOTILLA_RETURN_IF_ERROR(RemoveBelow(kPointsFolder, first_.number, used));
-    return RemoveBelow(kLogFolder, catalog_.points().back().number + 1, used);
+    // The first point's numbered file stays. Release 0.2.0 would take the directory for empty.
+    FLOTILLA_RETURN_IF_ERROR(RemoveBelow(kPointsDir, first_.number, used));
+    return RemoveBelow(kLogDir, catalog_.points().back().number + 1, used);
   }
 
-  absl::Status RemoveBelow(const char* folder, uint64_t number, const std::set<std::string>& used) {
-    const absl::StatusOr<std::vector<std::string>> names = store_.List(folder);
-    // Object stores and archives keep no empty folders.
+  absl::Status RemoveBelow(const char* dir, uint64_t number, const std::set<std::string>& used) {
+    const absl::StatusOr<std::vector<std::string>> names = store_.List(dir);
+    // Object stores and archives keep no empty directories.
     if (!names.ok()) return absl::IsNotFound(names.status()) ? absl::OkStatus() : names.status();
     for (const std::string& plain : *names) {
-      const std::string name = JoinPath(folder, plain);
+      const std::string name = JoinPath(dir, plain);
       if (NumberInName(plain).value_or(number) >= number || used.contains(name)) continue;
       if (options_.dry_run && !passed_over_.insert(name).second) continue;
       FLOTILLA_ASSIGN_OR_RETURN(const uint64_t size, store_.SizeOf(name));
@@ -263,7 +263,7 @@ class Pruner {
     return lock;
   }
 
-  FolderStore& store_;
+  DirStore& store_;
   const Workshop& workshop_;
   const PruneOptions& options_;
   Catalog catalog_;  // from before the pruning
@@ -274,7 +274,7 @@ class Pruner {
 
 }  // namespace
 
-absl::StatusOr<Pruned> Prune(FolderStore& store, const Workshop& workshop,
+absl::StatusOr<Pruned> Prune(DirStore& store, const Workshop& workshop,
                              const PruneOptions& options) {
   absl::StatusOr<std::unique_ptr<FileLock>> lock = std::make_unique<FileLock>();
   if (!options.dry_run) lock = store.Lock(kPruneLock);
@@ -288,7 +288,7 @@ absl::StatusOr<Pruned> Prune(FolderStore& store, const Workshop& workshop,
   FLOTILLA_RETURN_IF_ERROR(catalog.damage());
   if (catalog.points().empty()) return absl::NotFoundError("the directory holds no restore point");
   // A run that was killed may have left a first point that a power cut would take back.
-  if (!options.dry_run) FLOTILLA_RETURN_IF_ERROR(store.Sync(kPointsFolder));
+  if (!options.dry_run) FLOTILLA_RETURN_IF_ERROR(store.Sync(kPointsDir));
   return Pruner(store, workshop, options, std::move(catalog)).Run();
 }
 

@@ -33,8 +33,8 @@ struct Pruned {
 
 // The workshop's store is `store`. Every kept time can be restored after a crash or a failure at
 // any step, and the next call finishes the work. kDataLoss: a file that would be kept is missing or
-// damaged. kUnavailable: the folder stays locked.
-absl::StatusOr<Pruned> Prune(FolderStore& store, const Workshop& workshop,
+// damaged. kUnavailable: the directory stays locked.
+absl::StatusOr<Pruned> Prune(DirStore& store, const Workshop& workshop,
                              const PruneOptions& options);
 
 }  // namespace flotilla::backup

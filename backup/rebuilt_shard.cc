@@ -31,24 +31,24 @@ absl::StatusOr<std::unique_ptr<RebuiltShard>> RebuiltShard::Make(const Workshop&
 
 RebuiltShard::~RebuiltShard() {
   engine_.reset();
-  // The scratch folder goes as a whole in the end.
-  (void)workshop_.disk.RemoveTree(workshop_.folder);
-  (void)workshop_.disk.RemoveTree(checkpoint_folder());
+  // The scratch directory goes as a whole in the end.
+  (void)workshop_.disk.RemoveTree(workshop_.dir);
+  (void)workshop_.disk.RemoveTree(checkpoint_dir());
 }
 
 absl::Status RebuiltShard::Open(const Base& checkpoint) {
-  FLOTILLA_RETURN_IF_ERROR(workshop_.disk.CreateFolder(workshop_.folder));
+  FLOTILLA_RETURN_IF_ERROR(workshop_.disk.CreateDir(workshop_.dir));
   for (const storage::SnapshotFile& table : checkpoint.manifest.files) {
     FLOTILLA_ASSIGN_OR_RETURN(const std::string bytes, ReadTable(workshop_.store, table));
     FLOTILLA_ASSIGN_OR_RETURN(
         const std::unique_ptr<File> file,
-        workshop_.disk.Open(JoinPath(workshop_.folder, table.name), OpenMode::kCreate));
+        workshop_.disk.Open(JoinPath(workshop_.dir, table.name), OpenMode::kCreate));
     FLOTILLA_RETURN_IF_ERROR(file->Write(0, bytes));
     FLOTILLA_RETURN_IF_ERROR(file->Close());
   }
-  FLOTILLA_ASSIGN_OR_RETURN(
-      engine_, workshop_.engines.Open(workshop_.folder, checkpoint.manifest.engine_note,
-                                      /*create=*/false));
+  FLOTILLA_ASSIGN_OR_RETURN(engine_,
+                            workshop_.engines.Open(workshop_.dir, checkpoint.manifest.engine_note,
+                                                   /*create=*/false));
   return absl::OkStatus();
 }
 
@@ -92,7 +92,7 @@ absl::Status RebuiltShard::FinishTransactions(Commits& commits) {
     const kv::TxnRecord& record = *commit->second;
     const std::string finish = kv::EncodeCommand(
         {.operation = kv::FinishTxn{.id = part->id,
-                                    .slot = applied().descriptor.arc.first,
+                                    .slot = applied().descriptor.slot_range.first,
                                     .prepare = record.PrepareOf(part->prepared.slots.first),
                                     .decision = record.decision}});
     // No time passes in this entry, and having a majority's time makes it one of cluster version 3.
@@ -124,9 +124,9 @@ absl::StatusOr<Base> RebuiltShard::MakeCheckpoint(uint64_t bytes_max, const Wait
     if (next == from) return absl::ResourceExhaustedError("the scratch directory is full");
     from = std::move(next);
   }
-  FLOTILLA_ASSIGN_OR_RETURN(std::string note, engine_->Checkpoint(checkpoint_folder()));
-  storage::SnapshotDescriber describer(workshop_.disk, checkpoint_folder(), shard_,
-                                       applied().Meta(), std::move(note));
+  FLOTILLA_ASSIGN_OR_RETURN(std::string note, engine_->Checkpoint(checkpoint_dir()));
+  storage::SnapshotDescriber describer(workshop_.disk, checkpoint_dir(), shard_, applied().Meta(),
+                                       std::move(note));
   for (bool has_more = true; has_more;) {
     FLOTILLA_ASSIGN_OR_RETURN(has_more, describer.DescribeNext());
   }
@@ -138,7 +138,7 @@ absl::StatusOr<Base> RebuiltShard::MakeCheckpoint(uint64_t bytes_max, const Wait
 
 absl::StatusOr<std::string> RebuiltShard::ReadFromCheckpoint(
     const storage::SnapshotFile& table) const {
-  return ReadWholeFile(workshop_.disk, JoinPath(checkpoint_folder(), table.name));
+  return ReadWholeFile(workshop_.disk, JoinPath(checkpoint_dir(), table.name));
 }
 
 absl::Status RebuiltShard::ForEachRow(std::string_view prefix, RowVisitor visit) const {
@@ -156,7 +156,7 @@ absl::Status RebuiltShard::ForEachKey(
                     [&](std::string_view row_key, std::string_view bytes) -> absl::Status {
                       const std::string_view key = kv::UserKey(row_key);
                       // A split leaves the other half's rows until they are swept.
-                      if (!applied().descriptor.arc.Contains(sharding::SlotOf(key)))
+                      if (!applied().descriptor.slot_range.Contains(sharding::SlotOf(key)))
                         return absl::OkStatus();
                       FLOTILLA_ASSIGN_OR_RETURN(const kv::DataRow row, kv::DecodeDataRow(bytes));
                       // Leases are not restored, so nothing would ever delete such a key.

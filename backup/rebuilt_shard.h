@@ -1,4 +1,5 @@
-// A shard as it was at some time, rebuilt in a scratch folder by the state machine that nodes run.
+// A shard as it was at some time, rebuilt in a scratch directory by the state machine that nodes
+// run.
 #ifndef FLOTILLA_BACKUP_REBUILT_SHARD_H_
 #define FLOTILLA_BACKUP_REBUILT_SHARD_H_
 
@@ -21,7 +22,7 @@ struct Workshop {
   Store& store;
   Disk& disk;
   storage::EngineSource& engines;
-  std::string folder;
+  std::string dir;
 };
 
 // The records of transactions that are committed, but perhaps not finished in all shards.
@@ -31,7 +32,7 @@ class RebuiltShard {
  public:
   static absl::StatusOr<std::unique_ptr<RebuiltShard>> Make(const Workshop& workshop,
                                                             const Recipe& recipe);
-  // Removes the folder.
+  // Removes the directory.
   ~RebuiltShard();
 
   // False when the recipe ends before the shard's split. The state is then an ancestor's,
@@ -64,7 +65,7 @@ class RebuiltShard {
   absl::Status Replay(const Recipe::Leg& leg);
   absl::Status Apply(std::span<const raft::Entry> entries);
   absl::Status Flush(const Waiter& wait);
-  std::string checkpoint_folder() const { return workshop_.folder + "-checkpoint"; }
+  std::string checkpoint_dir() const { return workshop_.dir + "-checkpoint"; }
 
   const Workshop workshop_;
   const ShardId shard_;

@@ -74,8 +74,9 @@ absl::Status ForEachShard(const std::vector<Recipe>& recipes, const Workshop& wo
   for (const Recipe& recipe : recipes) {
     FLOTILLA_ASSIGN_OR_RETURN(const auto shard, RebuiltShard::Make(workshop, recipe));
     if (shard->is_born()) {
-      const sharding::Arc& arc = shard->applied().descriptor.arc;
-      if (std::exchange(next_slot, arc.last.value + 1) != arc.first.value) return torn;
+      const sharding::SlotRange& slot_range = shard->applied().descriptor.slot_range;
+      if (std::exchange(next_slot, slot_range.last.value + 1) != slot_range.first.value)
+        return torn;
       FLOTILLA_RETURN_IF_ERROR(shard->FinishTransactions(commits));
       FLOTILLA_RETURN_IF_ERROR(visit(*shard));
     }
@@ -113,7 +114,7 @@ class Restorer {
  private:
   absl::Status Begin(ClusterId source, ClusterId target, const std::vector<Recipe>& recipes) {
     const auto has_policy = [](const Recipe& recipe) {
-      return recipe.mark.arc.Contains(sharding::SlotOf(kPolicyKey));
+      return recipe.mark.slot_range.Contains(sharding::SlotOf(kPolicyKey));
     };
     const auto recipe = std::ranges::find_if(recipes, has_policy);
     if (recipe == recipes.end()) return absl::DataLossError("the backup lacks a shard");

@@ -6,7 +6,7 @@
 #include "base/check.h"
 #include "base/status_macros.h"
 #include "kv/rows/rows.h"
-#include "sharding/arc_cover.h"
+#include "sharding/slot_cover.h"
 
 namespace flotilla::backup {
 
@@ -34,10 +34,12 @@ absl::Status SessionMerge::AddRow(std::string_view key, std::string_view value) 
   return absl::OkStatus();
 }
 
-std::vector<kv::RestorePage::Session> SessionMerge::For(const sharding::Arc& arc) const {
+std::vector<kv::RestorePage::Session> SessionMerge::For(
+    const sharding::SlotRange& slot_range) const {
   std::vector<size_t> sources;
   for (size_t i = 0; i < shards_.size(); ++i) {
-    if (sharding::Overlap(shards_[i].descriptor.arc, arc).has_value()) sources.push_back(i);
+    if (sharding::Overlap(shards_[i].descriptor.slot_range, slot_range).has_value())
+      sources.push_back(i);
   }
   std::vector<kv::RestorePage::Session> sessions;
   for (const auto& [token, copies] : sessions_) {

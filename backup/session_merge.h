@@ -25,7 +25,7 @@ class SessionMerge {
   // Adds a session row of the shard that was added last.
   absl::Status AddRow(std::string_view key, std::string_view value);
 
-  std::vector<kv::RestorePage::Session> For(const sharding::Arc& arc) const;
+  std::vector<kv::RestorePage::Session> For(const sharding::SlotRange& slot_range) const;
 
  private:
   // Maps the place of an old shard in `shards_` to what it knew.

@@ -3,14 +3,15 @@
 #include <algorithm>
 
 #include "backup/hint.h"
+#include "base/limit.h"
 #include "base/status_macros.h"
-#include "storage/durable_folder.h"
+#include "storage/durable_dir.h"
 
 namespace flotilla::backup {
 
 absl::StatusOr<std::unique_ptr<FileLock>> AwaitLock(Store& store, const char* name,
                                                     Duration patience, const Waiter& wait) {
-  constexpr Duration kBetweenTries = std::chrono::milliseconds(10);
+  FLOTILLA_LIMIT(Duration, kBetweenTries, 10ms, 1ms);
   for (Duration waited{0};; waited += kBetweenTries) {
     absl::StatusOr<std::unique_ptr<FileLock>> lock = store.Lock(name);
     if (!absl::IsFailedPrecondition(lock.status())) return lock;
@@ -22,57 +23,58 @@ absl::StatusOr<std::unique_ptr<FileLock>> AwaitLock(Store& store, const char* na
   }
 }
 
-absl::Status FolderStore::Create(const Waiter& wait) {
-  FLOTILLA_RETURN_IF_ERROR(disk_.CreateFolder(root_));
+absl::Status DirStore::Create(const Waiter& wait) {
+  FLOTILLA_RETURN_IF_ERROR(disk_.CreateDir(root_));
   FLOTILLA_ASSIGN_OR_RETURN(std::vector<std::string> names, disk_.List(root_));
   std::erase(names, "lost+found");
-  if (!names.empty() && std::ranges::count(names, kPointsFolder) == 0) {
+  if (!names.empty() && std::ranges::count(names, kPointsDir) == 0) {
     return WithHint(absl::FailedPreconditionError(root_ + " holds other files and is not a backup"),
                     "name a new or empty directory");
   }
-  // This name marks the folder as a backup's, so a power cut must not leave the others without it.
-  FLOTILLA_RETURN_IF_ERROR(disk_.CreateFolder(JoinPath(root_, kPointsFolder)));
+  // This name marks the directory as a backup's, so a power cut must not leave the others without
+  // it.
+  FLOTILLA_RETURN_IF_ERROR(disk_.CreateDir(JoinPath(root_, kPointsDir)));
   FLOTILLA_RETURN_IF_ERROR(disk_.SyncDir(root_));
-  for (const char* folder : {kTablesFolder, kLogFolder}) {
-    FLOTILLA_RETURN_IF_ERROR(disk_.CreateFolder(JoinPath(root_, folder)));
+  for (const char* dir : {kTablesDir, kLogDir}) {
+    FLOTILLA_RETURN_IF_ERROR(disk_.CreateDir(JoinPath(root_, dir)));
   }
   // `prune` takes these for a moment, to see who writes.
-  constexpr Duration kPatience = std::chrono::seconds(1);
+  FLOTILLA_LIMIT(Duration, kPatience, 1s, 500ms);
   FLOTILLA_ASSIGN_OR_RETURN(create_lock_, AwaitLock(*this, kCreateLock, kPatience, wait));
   FLOTILLA_ASSIGN_OR_RETURN(writer_lock_, AwaitLock(*this, kWriterLock, kPatience, wait));
-  return storage::SyncFolderAndParents(disk_, JoinPath(root_, kPointsFolder));
+  return storage::SyncDirAndParents(disk_, JoinPath(root_, kPointsDir));
 }
 
-absl::Status FolderStore::Put(const std::string& name, std::string_view bytes) {
+absl::Status DirStore::Put(const std::string& name, std::string_view bytes) {
   // A point may reuse a table whose writer was killed before it had synced the name.
-  if (ParentFolder(name) == kPointsFolder) FLOTILLA_RETURN_IF_ERROR(Sync(kTablesFolder));
+  if (ParentDir(name) == kPointsDir) FLOTILLA_RETURN_IF_ERROR(Sync(kTablesDir));
   return ReplaceFileDurably(disk_, JoinPath(root_, name), bytes);
 }
 
-absl::Status FolderStore::Sync(const char* folder) {
-  absl::Status synced = disk_.SyncDir(JoinPath(root_, folder));
+absl::Status DirStore::Sync(const char* dir) {
+  absl::Status synced = disk_.SyncDir(JoinPath(root_, dir));
   return absl::IsNotFound(synced) ? absl::OkStatus() : synced;
 }
 
-absl::StatusOr<std::string> FolderStore::Get(const std::string& name) {
+absl::StatusOr<std::string> DirStore::Get(const std::string& name) {
   return ReadWholeFile(disk_, JoinPath(root_, name));
 }
 
-absl::StatusOr<std::vector<std::string>> FolderStore::List(const std::string& folder) {
-  return disk_.List(JoinPath(root_, folder));
+absl::StatusOr<std::vector<std::string>> DirStore::List(const std::string& dir) {
+  return disk_.List(JoinPath(root_, dir));
 }
 
-absl::StatusOr<std::unique_ptr<FileLock>> FolderStore::Lock(const char* name) {
+absl::StatusOr<std::unique_ptr<FileLock>> DirStore::Lock(const char* name) {
   return disk_.Lock(JoinPath(root_, name));
 }
 
-absl::StatusOr<uint64_t> FolderStore::SizeOf(const std::string& name) {
+absl::StatusOr<uint64_t> DirStore::SizeOf(const std::string& name) {
   FLOTILLA_ASSIGN_OR_RETURN(const std::unique_ptr<File> file,
                             disk_.Open(JoinPath(root_, name), OpenMode::kReadOnly));
   return file->Size();
 }
 
-absl::Status FolderStore::Remove(const std::string& name) {
+absl::Status DirStore::Remove(const std::string& name) {
   return disk_.Remove(JoinPath(root_, name));
 }
 

@@ -16,9 +16,9 @@
 
 namespace flotilla::backup {
 
-inline constexpr const char* kPointsFolder = "points";
-inline constexpr const char* kTablesFolder = "tables";
-inline constexpr const char* kLogFolder = "log";
+inline constexpr const char* kPointsDir = "points";
+inline constexpr const char* kTablesDir = "tables";
+inline constexpr const char* kLogDir = "log";
 
 // `create` holds these two while it runs. Release 0.2.0 takes only the first.
 inline constexpr const char* kWriterLock = "LOCK";
@@ -30,7 +30,7 @@ inline constexpr const char* kPruneLock = "LOCK-prune";
 // Lets time pass, on the clock of whoever hosts this code.
 using Waiter = std::function<void(Duration)>;
 
-// A name is one of the three folders, a slash and a plain name.
+// A name is one of the three directories, a slash and a plain name.
 class Store {
  public:
   virtual ~Store() = default;
@@ -38,7 +38,7 @@ class Store {
   // kNotFound when the file is missing.
   virtual absl::StatusOr<std::string> Get(const std::string& name) = 0;
   // Returns the plain names, sorted.
-  virtual absl::StatusOr<std::vector<std::string>> List(const std::string& folder) = 0;
+  virtual absl::StatusOr<std::vector<std::string>> List(const std::string& dir) = 0;
   // kFailedPrecondition while another process has the lock.
   virtual absl::StatusOr<std::unique_ptr<FileLock>> Lock(const char* name) = 0;
 };
@@ -48,22 +48,22 @@ absl::StatusOr<std::unique_ptr<FileLock>> AwaitLock(Store& store, const char* na
                                                     Duration patience, const Waiter& wait);
 
 // Each file is durable when Put returns, and a point only after all tables.
-class FolderStore final : public Store {
+class DirStore final : public Store {
  public:
-  FolderStore(Disk& disk, std::string root) : disk_(disk), root_(std::move(root)) {}
+  DirStore(Disk& disk, std::string root) : disk_(disk), root_(std::move(root)) {}
 
-  // Makes the folders, and keeps a second writer out. kFailedPrecondition when there is one, or
+  // Makes the directories, and keeps a second writer out. kFailedPrecondition when there is one, or
   // when the root holds anything but a backup.
   absl::Status Create(const Waiter& wait = [](Duration) {});
 
   absl::Status Put(const std::string& name, std::string_view bytes) override;
   absl::StatusOr<std::string> Get(const std::string& name) override;
-  absl::StatusOr<std::vector<std::string>> List(const std::string& folder) override;
+  absl::StatusOr<std::vector<std::string>> List(const std::string& dir) override;
   absl::StatusOr<std::unique_ptr<FileLock>> Lock(const char* name) override;
 
   absl::StatusOr<uint64_t> SizeOf(const std::string& name);
-  // Makes the names in one of the three folders durable, whichever process has put them there.
-  absl::Status Sync(const char* folder);
+  // Makes the names in one of the three directories durable, whichever process has put them there.
+  absl::Status Sync(const char* dir);
   // A crash may bring the file back.
   absl::Status Remove(const std::string& name);
 

@@ -21,6 +21,7 @@ flotilla_library(base
     posix/posix_sequence.cc
   HEADERS
     background_pool.h
+    backoff.h
     bytes.h
     check.h
     clock.h
@@ -31,13 +32,16 @@ flotilla_library(base
     edit_distance.h
     executor.h
     fair_share.h
+    field_codec.h
     ids.h
     lifetime.h
+    limit.h
     log_limit.h
     logger.h
     metrics.h
     mutex.h
     random.h
+    relation.h
     status_macros.h
     utf8.h
     net/address_text.h

@@ -1,5 +1,6 @@
 #include "base/crc32c.h"
 
+#include "base/coding.h"
 #include <isa-l/crc.h>
 
 #ifdef __x86_64__
@@ -36,5 +37,17 @@ uint32_t ExtendCrc32c(uint32_t crc, std::string_view data) {
 }
 
 uint32_t Crc32c(std::string_view data) { return ExtendCrc32c(0, data); }
+
+std::optional<std::string_view> WithoutCrc32c(std::string_view bytes) {
+  if (bytes.size() < sizeof(uint32_t)) return std::nullopt;
+  const std::string_view body = bytes.substr(0, bytes.size() - sizeof(uint32_t));
+  if (LoadFixed32(bytes.data() + body.size()) != Crc32c(body)) return std::nullopt;
+  return body;
+}
+
+std::string WithCrc32c(std::string bytes) {
+  PutFixed32(bytes, Crc32c(bytes));
+  return bytes;
+}
 
 }  // namespace flotilla

@@ -1,4 +1,4 @@
-// Parses decimal numbers, with or without a unit.
+// Parses and formats decimal numbers, with or without a unit.
 #ifndef FLOTILLA_BASE_DECIMAL_H_
 #define FLOTILLA_BASE_DECIMAL_H_
 
@@ -7,6 +7,7 @@
 #include <limits>
 #include <optional>
 #include <span>
+#include <string>
 #include <string_view>
 
 namespace flotilla {
@@ -57,6 +58,21 @@ inline std::optional<int64_t> ParseQuantity(std::string_view text, std::span<con
     return static_cast<int64_t>(product);
   }
   return std::nullopt;
+}
+
+// Uses the first of the units that divides the value, or else the last.
+template <typename Number>
+std::string FormatQuantity(Number value, std::span<const Unit> units) {
+  for (const Unit& unit : units) {
+    const auto factor = static_cast<Number>(unit.factor);
+    if (value != 0 && value % factor == 0) return std::to_string(value / factor).append(unit.name);
+  }
+  return std::to_string(value).append(units.back().name);
+}
+
+// "1 replica", "2 replicas".
+inline std::string CountOf(uint64_t count, const std::string& noun) {
+  return std::to_string(count) + " " + noun + (count == 1 ? "" : "s");
 }
 
 }  // namespace flotilla

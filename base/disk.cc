@@ -21,17 +21,17 @@ absl::Status ReplaceFileDurably(Disk& disk, const std::string& path, std::string
     FLOTILLA_RETURN_IF_ERROR(file->Close());
   }
   FLOTILLA_RETURN_IF_ERROR(disk.Rename(temporary, path));
-  return disk.SyncDir(ParentFolder(path));
+  return disk.SyncDir(ParentDir(path));
 }
 
-std::string JoinPath(std::string_view folder, std::string_view name) {
-  std::string path(folder);
+std::string JoinPath(std::string_view dir, std::string_view name) {
+  std::string path(dir);
   if (!path.empty() && path.back() != '/') path += '/';
   path += name;
   return path;
 }
 
-std::string ParentFolder(std::string_view path) {
+std::string ParentDir(std::string_view path) {
   const size_t slash = path.rfind('/');
   if (slash == std::string_view::npos) return ".";
   return slash == 0 ? "/" : std::string(path.substr(0, slash));

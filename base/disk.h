@@ -3,7 +3,7 @@
 // page cache that is lost in a crash. A decorator can inject faults into either.
 //
 // Durability, as on Linux: file contents are durable after File::Sync; a name (created, renamed,
-// linked, removed) is durable after Disk::SyncDir of its folder. A failed Sync is fatal to the
+// linked, removed) is durable after Disk::SyncDir of its directory. A failed Sync is fatal to the
 // caller: pages may have been marked clean (Rebello et al., USENIX ATC 2020), so it is never
 // retried.
 //
@@ -74,22 +74,22 @@ class Disk {
 
   virtual absl::StatusOr<std::unique_ptr<File>> Open(const std::string& path, OpenMode mode) = 0;
   virtual absl::StatusOr<bool> Exists(const std::string& path) = 0;
-  // Names in a folder (not paths), sorted.
-  virtual absl::StatusOr<std::vector<std::string>> List(const std::string& folder) = 0;
+  // Names in a directory (not paths), sorted.
+  virtual absl::StatusOr<std::vector<std::string>> List(const std::string& dir) = 0;
   virtual absl::Status Remove(const std::string& path) = 0;
   // Like Remove, for a large file. It frees the space in steps, because freeing much at once delays
   // the syncs of other files. So a crash may leave the file under its name, but shorter.
   virtual absl::Status RemoveGradually(const std::string& path) { return Remove(path); }
-  // Removes a folder recursively; OK when it does not exist.
-  virtual absl::Status RemoveTree(const std::string& folder) = 0;
+  // Removes a directory recursively; OK when it does not exist.
+  virtual absl::Status RemoveTree(const std::string& dir) = 0;
   // Atomic; replaces `to` when it exists.
   virtual absl::Status Rename(const std::string& from, const std::string& to) = 0;
   // Creates a hard link.
   virtual absl::Status Link(const std::string& from, const std::string& to) = 0;
-  // Creates the folder and its missing parents; OK when it exists. Not durable before SyncDir.
-  virtual absl::Status CreateFolder(const std::string& folder) = 0;
-  virtual absl::Status SyncDir(const std::string& folder) = 0;
-  virtual absl::StatusOr<uint64_t> FreeBytes(const std::string& folder) = 0;
+  // Creates the directory and its missing parents; OK when it exists. Not durable before SyncDir.
+  virtual absl::Status CreateDir(const std::string& dir) = 0;
+  virtual absl::Status SyncDir(const std::string& dir) = 0;
+  virtual absl::StatusOr<uint64_t> FreeBytes(const std::string& dir) = 0;
   // kFailedPrecondition when another process holds the lock.
   virtual absl::StatusOr<std::unique_ptr<FileLock>> Lock(const std::string& path) = 0;
 };
@@ -98,13 +98,13 @@ class Disk {
 absl::StatusOr<std::string> ReadWholeFile(Disk& disk, const std::string& path);
 
 // Replaces `path` atomically: a crash leaves either the old contents or the new. Writes `path`.tmp,
-// syncs it, renames it and syncs the folder.
+// syncs it, renames it and syncs the directory.
 absl::Status ReplaceFileDurably(Disk& disk, const std::string& path, std::string_view contents);
 
 // "a/b" + "c" -> "a/b/c".
-std::string JoinPath(std::string_view folder, std::string_view name);
+std::string JoinPath(std::string_view dir, std::string_view name);
 // "a/b/c" -> "a/b"; "c" -> ".".
-std::string ParentFolder(std::string_view path);
+std::string ParentDir(std::string_view path);
 
 }  // namespace flotilla
 

@@ -73,7 +73,14 @@ class StrongPosition {
   uint64_t value_ = 0;
 };
 
-// A process with a data folder. Chosen by the operator, from 1.
+template <typename T>
+inline constexpr bool kIsStrongNumber = false;
+template <typename Tag>
+inline constexpr bool kIsStrongNumber<StrongId<Tag>> = true;
+template <typename Tag>
+inline constexpr bool kIsStrongNumber<StrongPosition<Tag>> = true;
+
+// A process with a data directory. Chosen by the operator, from 1.
 using NodeId = StrongId<struct NodeIdTag>;
 // A member of one Raft group. The configuration entry that adds the member assigns the id, and the
 // group never reuses it: a node that leaves and rejoins hosts a new replica.
@@ -82,7 +89,7 @@ using ReplicaId = StrongId<struct ReplicaIdTag>;
 using ShardId = StrongId<struct ShardIdTag>;
 // Chosen at random when a cluster is formed. A node refuses peers from another cluster.
 using ClusterId = StrongId<struct ClusterIdTag>;
-// Chosen at random when a data folder is formatted, to distinguish a wiped disk from a restart.
+// Chosen at random when a data directory is formatted, to distinguish a wiped disk from a restart.
 using Incarnation = StrongId<struct IncarnationTag>;
 
 // Raft's logical clock (Raft thesis 3.3).

@@ -1,20 +1,17 @@
-# Benchmarks: loads on whole clusters (scripts/bench, bench-shards), and microbenchmarks.
+# Benchmarks: loads on whole clusters (make bench, bench-shards), and microbenchmarks.
 
 flotilla_library(bench_meters
   SOURCES
     latency_histogram.cc
-    machine_halts.cc
     process_cpu.cc
   HEADERS
     ack_gaps.h
-    call_window.h
     latency_histogram.h
-    machine_halts.h
     process_cpu.h
   DEPS
     absl::statusor
     flotilla::base
-    flotilla::client
+    flotilla::chaos_meters
   PRIVATE_DEPS
     absl::strings)
 
@@ -29,6 +26,8 @@ flotilla_library(bench_load
     load/flotilla_coordinator.cc
     load/flotilla_store.cc
     load/load.cc
+    load/probe_load.cc
+    load/scale_load.cc
     load/store.cc
     load/stream_calls.cc
     load/txn_loads.cc
@@ -42,6 +41,8 @@ flotilla_library(bench_load
     load/deliveries.h
     load/flotilla_store.h
     load/load.h
+    load/probe_load.h
+    load/scale_load.h
     load/store.h
     load/stream_calls.h
     load/txn_loads.h
@@ -60,29 +61,13 @@ flotilla_library(bench_load
     absl::int128
     absl::strings
     flotilla::proto_unary_requests
-    gRPC::grpc++)
+    gRPC::grpc++
+    nlohmann_json::nlohmann_json)
 
 flotilla_executable(load_generator
   SOURCES
     load/load_generator.cc
   DEPS
-    CLI11::CLI11
-    flotilla::bench_load
-    nlohmann_json::nlohmann_json)
-
-flotilla_executable(shard_load
-  SOURCES
-    shard_load.cc
-  DEPS
-    CLI11::CLI11
-    flotilla::bench_meters
-    nlohmann_json::nlohmann_json)
-
-flotilla_executable(scale_load
-  SOURCES
-    load/scale_load.cc
-  DEPS
-    absl::strings
     CLI11::CLI11
     flotilla::bench_load
     nlohmann_json::nlohmann_json)

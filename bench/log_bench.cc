@@ -25,14 +25,14 @@ constexpr uint64_t kCompactEvery = 4096;  // entries of a group
 class LogLoad {
  public:
   LogLoad(uint64_t groups, uint64_t entries_per_append)
-      : folder_(std::filesystem::temp_directory_path() / "flotilla_log_bench"),
+      : dir_(std::filesystem::temp_directory_path() / "flotilla_log_bench"),
         entries_per_append_(entries_per_append),
         payload_(MakeBytes(std::string(kPayloadBytes, 'x'))),
         executor_(clock_, "bench"),
         sequences_({}) {
-    std::filesystem::remove_all(folder_);
+    std::filesystem::remove_all(dir_);
     LogOptions options;
-    options.folder = folder_ / "log";
+    options.dir = dir_ / "log";
     options.node = NodeId(1);
     options.incarnation = Incarnation(1);
     Recovery recovery;
@@ -47,7 +47,7 @@ class LogLoad {
   ~LogLoad() {
     OnHome([this] { log_.reset(); });
     executor_.Stop();
-    std::filesystem::remove_all(folder_);
+    std::filesystem::remove_all(dir_);
   }
 
   // Returns once `appends` of them are durable.
@@ -111,7 +111,7 @@ class LogLoad {
     if (--left_to_finish_ == 0) progress_.NotifyAll();
   }
 
-  const std::filesystem::path folder_;
+  const std::filesystem::path dir_;
   const uint64_t entries_per_append_;
   const SharedBytes payload_;
   PosixClock clock_;

@@ -1,4 +1,4 @@
-"""Judges a history, whoever wrote it. Usage: FILE=history.jsonl scripts/check-history
+"""Judges a history, whoever wrote it. Usage: FILE=history.jsonl make check-history
 
 Prints what is wrong, and as the last line JSON. Exits with 0 when the history is valid.
 """

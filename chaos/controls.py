@@ -1,6 +1,6 @@
-"""Stores that are broken on purpose: each must be found out. Usage: scripts/chaos-controls
+"""Stores that are broken on purpose: each must be found out. Usage: make chaos-controls
 
-SEED= and RATE= as for scripts/chaos. The last line is JSON.
+SEED= and RATE= as for make chaos. The last line is JSON.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
-"""Every workload under every fault, one fault at a time. Usage: scripts/chaos-matrix
+"""Every workload under every fault, one fault at a time. Usage: make chaos-matrix
 
-CELL_S=20 says for how long; the rest is as for scripts/chaos. A run that was interrupted goes on
+CELL_S=20 says for how long; the rest is as for make chaos. A run that was interrupted goes on
 where it was; DELETE=1 begins anew. The last line is JSON.
 """
 

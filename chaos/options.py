@@ -58,22 +58,22 @@ class Options:
             if target == "compose" and environment.get(name):
                 raise BadOption(f"{name}= is for TARGET=netns: containers are as their compose "
                                 "file says")
-        nodes = int(_number(environment, "NODES", 5 if target == "netns" else 3))
+        nodes = int(read_number(environment, "NODES", 5 if target == "netns" else 3))
         if nodes < 3:
             raise BadOption(f"NODES={nodes}: it takes 3 to survive a fault")
         return Options(
             target=target,
-            seconds=60 * _number(environment, "MINUTES", 5),
-            seed=int(_number(environment, "SEED", time.time_ns() // 1_000_000 % 1_000_000_000)),
+            seconds=60 * read_number(environment, "MINUTES", 5),
+            seed=int(read_number(environment, "SEED", time.time_ns() // 10**6 % 10**9)),
             nodes=nodes,
             flags=tuple(environment.get("FLAGS", "").split()),
-            rate=_number(environment, "RATE", 500),
+            rate=read_number(environment, "RATE", 500),
             faults=_chosen(environment, "FAULTS", KINDS),
             workloads=_chosen(environment, "WORKLOADS", WORKLOADS),
             folder=pathlib.Path(environment.get("REPORTS") or ROOT / "build" / "chaos"))
 
 
-def _number(environment: Mapping[str, str], name: str, default: float) -> float:
+def read_number(environment: Mapping[str, str], name: str, default: float) -> float:
     text = environment.get(name)
     try:
         number = float(text) if text else default

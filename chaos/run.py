@@ -1,4 +1,4 @@
-"""One run: a cluster, callers, faults, a verdict and a report. Usage: scripts/chaos
+"""One run: a cluster, callers, faults, a verdict and a report. Usage: make chaos
 
 The last line is JSON; docs/chaos.md explains it. Exits with 0 when the verdict is valid, 1 when it
 is not, 2 on bad options, and 3 where the target cannot run on this machine.
@@ -119,10 +119,11 @@ class Run:
         def client(kind: type[Workload], home: str | None) -> Client:
             seed = self._random.getrandbits(32)
             if kind in OF_REDIS_PORT:
-                return RedisClient(redis_ports, home, seed)
+                return RedisClient(redis_ports, home, seed, cluster.login)
             if kind in OF_REDIS_TRANSACTIONS:
-                return BesideLibrary(RedisTxnClient(redis_ports, home, seed), library)
-            return _GRPC_CLIENTS.get(kind, PlainClient)(nodes, home, seed)
+                return BesideLibrary(RedisTxnClient(redis_ports, home, seed, cluster.login),
+                                     library)
+            return _GRPC_CLIENTS.get(kind, PlainClient)(nodes, home, seed, cluster.login)
 
         names = cluster.names(cluster.machines)
         callers = []

@@ -42,7 +42,7 @@ class Schedule:
 
     def __init__(self, scene: Scene, recorder: Recorder, kinds: Sequence[FaultKind],
                  say: Callable[[str], None]) -> None:
-        self._scene, self._recorder, self._say = scene, recorder, say
+        self.scene, self._recorder, self._say = scene, recorder, say
         self.skipped = {kind.kind: why for kind in kinds if kind.needs is not None
                         and (why := scene.cluster.why_not(kind.needs)) is not None}
         self._kinds = [kind for kind in kinds if kind.kind not in self.skipped]
@@ -51,9 +51,9 @@ class Schedule:
 
     def run(self, until: float, at_once: int = 3) -> None:
         """New episodes until time.monotonic() says so; the last one is brought to its end."""
-        mixes = draw_mixes(self._kinds, at_once, self._scene.random)
+        mixes = draw_mixes(self._kinds, at_once, self.scene.random)
         while self._kinds and time.monotonic() < until:
-            self.episode(self._survivable(next(mixes)), self._scene.random.uniform(2, 8))
+            self.episode(self._survivable(next(mixes)), self.scene.random.uniform(2, 8))
 
     def _survivable(self, kinds: Sequence[FaultKind]) -> Sequence[FaultKind]:
         """Without those that could take the last copy of something: one node at a time loses what
@@ -65,15 +65,15 @@ class Schedule:
 
     def episode(self, makers: Sequence[Maker], seconds: float) -> Episode:
         """All of them for so long, unless one is lasting, and then until the cluster is well."""
-        faults = [make(self._scene) for make in makers]
-        shards = self._scene.shards()
+        faults = [make(self.scene) for make in makers]
+        shards = self.scene.shards()
         episode = Episode([fault.kind for fault in faults], self._recorder.now())
         for fault in faults:
             told = fault.begin()
             held = fault.holds()
             episode.observed = episode.observed and held
             self._recorder.note(f"{fault.kind}-start", told, held)
-        episode.majorities = self._scene.have_majorities(shards)
+        episode.majorities = self.scene.have_majorities(shards)
         self._say((" + ".join(episode.kinds) or "nothing")
                   + ("" if episode.observed else " (not observed)"))
         episode.lasting = any(fault.is_lasting for fault in faults)
@@ -90,7 +90,7 @@ class Schedule:
             if not mended:
                 self._say(f"{fault.kind}: its healing was not observed")
             self._may_lose_data &= mended or not fault.loses_data
-        episode.healed = self._scene.wait(self._scene.all_serve)
+        episode.healed = self.scene.wait(self.scene.all_serve)
         # Callers that still back off belong to this episode, and the next fault would hide them.
         time.sleep(max(0.0, self._recorder.seconds(episode.end) + QUIET_SECONDS - time.monotonic()))
         episode.recovered = self._recorder.now()

@@ -1,17 +1,24 @@
+# The simulator uses this too.
+flotilla_library(cli_backup_client
+  SOURCES backup/backup_client.cc
+  HEADERS backup/backup_client.h
+  DEPS flotilla::backup
+  PRIVATE_DEPS absl::strings flotilla::proto_backup)
+
 # What the commands of the tool do.
 flotilla_library(cli_commands
   SOURCES
     backup/backup_commands.cc
     backup/backup_errors.cc
     backup/backup_users.cc
-    backup/grpc_backup_cluster.cc
-    backup/new_folders.cc
+    backup/grpc_backup_client.cc
+    backup/new_dirs.cc
     backup/opened_backup.cc
-    backup/scratch_folder.cc
+    backup/scratch_dir.cc
     backup/tar_stream.cc
     bundle/bundle_command.cc
     bundle/node_files.cc
-    certs/authority.cc
+    certs/ca.cc
     commands/access_commands.cc
     commands/admin_operation.cc
     commands/cert_command.cc
@@ -73,14 +80,14 @@ flotilla_library(cli_commands
     backup/backup_commands.h
     backup/backup_errors.h
     backup/backup_users.h
-    backup/grpc_backup_cluster.h
-    backup/new_folders.h
+    backup/grpc_backup_client.h
+    backup/new_dirs.h
     backup/opened_backup.h
-    backup/scratch_folder.h
+    backup/scratch_dir.h
     backup/tar_stream.h
     bundle/bundle_command.h
     bundle/node_files.h
-    certs/authority.h
+    certs/ca.h
     commands/access_commands.h
     commands/admin_operation.h
     commands/cert_command.h
@@ -144,7 +151,7 @@ flotilla_library(cli_commands
     absl::time
     csv
     flotilla::backup
-    flotilla::proto_backup
+    flotilla::cli_backup_client
     flotilla::node_recovery
     flotilla::proto_cluster_service
     flotilla::proto_coordination_admin

@@ -22,6 +22,7 @@
 #include "cli/io/exit_code.h"
 #include "cli/io/terminal_filter.h"
 #include "cli/option_kinds.h"
+#include "sharding/cluster_settings.h"
 #include "sharding/slot.h"
 #include <CLI/CLI.hpp>
 
@@ -127,25 +128,17 @@ void AddSettings(CLI::App& command, ClusterSettings& changed) {
     AddNumber<uint64_t>(
         group, name, [&value](uint64_t given) { value = given; }, text);
   };
-  number("--replicas", changed.replicas, "The number of replicas of each shard, from 1 to 9");
-  group
-      .add_option_function<std::string>(
-          "--leader-zone", [&changed](const std::string& zone) { changed.leader_zone = zone; },
-          "Keep the leaders of all shards in this zone; '' means any zone")
-      ->type_name("ZONE");
-  AddSize(group, "--max-key-size", changed.max_key_bytes, "Raise the limit for a key, up to 4KiB");
-  AddSize(group, "--max-value-size", changed.max_value_bytes,
-          "Raise the limit for a value, up to 8MiB");
-  AddSize(group, "--max-command-size", changed.max_command_bytes,
-          "Raise the limit for a write with all its values, up to 8MiB");
-  AddSize(group, "--split-size", changed.split_bytes,
-          "Split shards that are larger than this; 0 disables it");
-  number("--split-load", changed.split_load,
-         "Split hot shards above this many requests per second; 0 disables it");
-  number("--min-shards-per-node", changed.min_shards_per_node,
-         "Split shards until there are this many for each node");
-  number("--max-shards-per-node", changed.max_shards_per_node,
-         "Stop splitting by load at this many shards for each node; 0 means no limit");
+  const auto size = [&group](const char* name, std::optional<uint64_t>& value, const char* text) {
+    AddSize(group, name, value, text);
+  };
+  const auto zone = [&group](const char* name, std::optional<std::string>& value,
+                             const char* text) {
+    const auto set = [&value](const std::string& given) { value = given; };
+    group.add_option_function<std::string>(name, set, text)->type_name("ZONE");
+  };
+#define FLOTILLA_SETTING(field, kind, option, help) kind("--" option, changed.field, help);
+  FLOTILLA_CLUSTER_SETTINGS(FLOTILLA_SETTING)
+#undef FLOTILLA_SETTING
 }
 
 void CommandLine::AddCluster() {
@@ -309,7 +302,7 @@ void CommandLine::AddDebug() {
   wal->require_subcommand(1);
   auto dump = std::make_shared<DebugWalArguments>();
   CLI::App* command = AddAdminCommand(*wal, "dump", "Print the records of a stopped node's log");
-  command->add_option("directory", dump->folder, "The directory log/ in the node's data directory")
+  command->add_option("directory", dump->dir, "The directory log/ in the node's data directory")
       ->required()
       ->type_name("DIR");
   OnRun(command, RunDebugWalDump, dump);
@@ -330,7 +323,7 @@ void CommandLine::AddRecover(CLI::App& debug) {
   CLI::App* command =
       AddAdminCommand(debug, "recover", "Recover shards that have permanently lost their majority");
   command
-      ->add_option("directory", recover->folders,
+      ->add_option("directory", recover->dirs,
                    "The data directories of the surviving nodes, which must be stopped")
       ->required()
       ->type_name("DIR");

@@ -78,7 +78,7 @@ void AddCertificates(CommandTree& tree) {
   const auto add = [&](const char* name, const char* description, auto run, const char* usual) {
     CLI::App* command = tree.AddAdminCommand(cert, name, description);
     command
-        ->add_option("--ca-key", given->authority_key,
+        ->add_option("--ca-key", given->ca_key,
                      "The CA's private key (default: ca.key next to ca.crt)")
         ->type_name("FILE");
     AddLifetime(
@@ -87,7 +87,7 @@ void AddCertificates(CommandTree& tree) {
     tree.OnRun(command, run, given);
     return command;
   };
-  CLI::App* command = add("ca", "Create or rotate the cluster's CA", RunCertAuthority, "3650d");
+  CLI::App* command = add("ca", "Create or rotate the cluster's CA", RunCertCa, "3650d");
   command->add_flag("--rotate", given->rotate,
                     "Create a new CA, and keep trusting the previous ones");
   command->add_flag("--retire", given->retire, "Stop trusting the previous CAs")

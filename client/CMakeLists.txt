@@ -27,15 +27,15 @@ set(public_headers
 
 flotilla_library(client_core
   SOURCES
+    call_dispatcher.cc
+    call_retrier.cc
     client_core.cc
-    client_core_events.cc
     endpoints.cc
     kv_client.cc
     types.cc
     admin/cluster_admin.cc
     admin/cluster_admin_nodes.cc
     admin/cluster_admin_replicas.cc
-    calls/backoff.cc
     calls/call_status.cc
     calls/deadline_wheel.cc
     calls/operation.cc
@@ -64,19 +64,22 @@ flotilla_library(client_core
     shell/handles/watch_state.cc
     shell/handles/future.cc
     shell/scan.cc
-    shell/transact/retry_queue.cc
+    shell/transact/attempt_queue.cc
     shell/transact/transact.cc
     shell/transact/tx_attempt.cc
     shell/transact/tx_reads.cc
     shell/update.cc
   HEADERS
+    call_dispatcher.h
+    call_retrier.h
     client_core.h
+    core_state.h
     endpoints.h
     admin/admin_channel.h
     admin/cluster_admin.h
     admin/node_address.h
-    calls/backoff.h
     calls/call_status.h
+    calls/call_timers.h
     calls/deadline_wheel.h
     calls/linked_list.h
     calls/node_search.h
@@ -100,6 +103,7 @@ flotilla_library(client_core
     fanout/fan_out_scan.h
     routing/circuit_breaker.h
     routing/kv_channel.h
+    routing/map_poller.h
     routing/near_replicas.h
     routing/node_link.h
     routing/node_set.h
@@ -112,7 +116,7 @@ flotilla_library(client_core
     shell/handles/waiting.h
     shell/handles/watch_state.h
     shell/request_rules.h
-    shell/transact/retry_queue.h
+    shell/transact/attempt_queue.h
     shell/transact/tx_attempt.h
     shell/transact/tx_reads.h
     shell/ttl_checks.h

@@ -15,6 +15,11 @@ if(FLOTILLA_CLIENT_ONLY)
   return()
 endif()
 
+if(NOT gRPC_VERSION MATCHES "^1\\.51\\.")
+  message(WARNING "Found gRPC ${gRPC_VERSION}, but the server replaces a private function that has "
+    "been checked only for 1.51. See server/network/rpc/stream_window.h, and run server_grpc_test.")
+endif()
+
 find_library(FLOTILLA_CSV csv REQUIRED)
 find_library(FLOTILLA_ARGON2 argon2 REQUIRED)
 find_package(CLI11 REQUIRED CONFIG)
@@ -38,17 +43,17 @@ set_target_properties(leveldb_static PROPERTIES
 
 # These come without a CMake package.
 find_package(PkgConfig REQUIRED)
-pkg_check_modules(HTTPLIB REQUIRED IMPORTED_TARGET cpp-httplib)
 pkg_check_modules(TCMALLOC REQUIRED IMPORTED_TARGET libtcmalloc_minimal)
 pkg_check_modules(LUA REQUIRED lua5.1)
 find_library(FLOTILLA_LUA_BITOP lua5.1-bitop REQUIRED)
-# Static, because server/lua/CMakeLists.txt redirects some of their calls.
+# Static, because server/core/lua/CMakeLists.txt redirects some of their calls.
 find_library(FLOTILLA_LUA liblua5.1.a REQUIRED)
 find_library(FLOTILLA_LUA_CJSON liblua5.1-cjson.a REQUIRED)
 
 # The programs build without these. Then the tests and the microbenchmarks are left out.
 find_package(GTest CONFIG QUIET)
 find_package(benchmark CONFIG QUIET)
-if(NOT GTest_FOUND)
-  message(STATUS "GoogleTest was not found: the tests are left out")
+pkg_check_modules(HTTPLIB QUIET IMPORTED_TARGET cpp-httplib)
+if(NOT (GTest_FOUND AND HTTPLIB_FOUND))
+  message(STATUS "GoogleTest or cpp-httplib was not found: the tests are left out")
 endif()

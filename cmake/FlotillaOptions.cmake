@@ -66,14 +66,10 @@ file(RELATIVE_PATH source_from_build ${CMAKE_BINARY_DIR} ${PROJECT_SOURCE_DIR})
 add_compile_options(-ffile-prefix-map=${PROJECT_SOURCE_DIR}/=
                     -ffile-prefix-map=${source_from_build}=)
 
-# Work trees at different paths share one cache: ccache sees only paths relative to the tree.
-# It reads a precompiled header of 100 MB for each source, twice as fast into huge pages.
 find_program(FLOTILLA_CCACHE ccache)
 if(FLOTILLA_CCACHE)
   set(CMAKE_CXX_COMPILER_LAUNCHER
-      ${CMAKE_COMMAND} -E env CCACHE_BASEDIR=${PROJECT_SOURCE_DIR} CCACHE_NOHASHDIR=1
-      CCACHE_SLOPPINESS=pch_defines,time_macros GLIBC_TUNABLES=glibc.malloc.hugetlb=1
-      ${FLOTILLA_CCACHE})
+      ${CMAKE_CURRENT_LIST_DIR}/cached-compile ${PROJECT_SOURCE_DIR} ${FLOTILLA_CCACHE})
 endif()
 
 find_program(FLOTILLA_MOLD mold)

@@ -57,7 +57,7 @@ endfunction()
 
 # flotilla_test(<folder> SOURCES <.cc>... [DEPS <target>...] [LABEL unit|grpc|simulation])
 #
-# All tests of a folder in one binary, <folder>_test, with GoogleTest's main. Each TEST is a ctest
+# All tests of a folder in one binary, <folder>_test, with the shared main. Each TEST is a ctest
 # case <folder>/Suite.Name with the label (default: unit).
 function(flotilla_test folder)
   cmake_parse_arguments(PARSE_ARGV 1 arg "" "LABEL" "SOURCES;DEPS")

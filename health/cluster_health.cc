@@ -4,6 +4,7 @@
 #include <set>
 #include <utility>
 
+#include "base/decimal.h"
 #include "flotilla/cluster_status.h"
 #include "health/node_problems.h"
 #include "sharding/replica_count.h"
@@ -24,14 +25,10 @@ constexpr uint64_t kLongTxnSeconds = 10;
 
 std::string NameOf(uint64_t node) { return "node " + std::to_string(node); }
 
-std::string Counted(uint64_t count, const std::string& noun) {
-  return std::to_string(count) + " " + noun + (count == 1 ? "" : "s");
-}
-
 // "shard 1", "shards 1, 2, 3", or "16 shards" if there are too many to name.
 std::string ListInWords(const std::string& noun, const std::vector<uint64_t>& ids) {
   constexpr size_t kNamedMax = 8;
-  if (ids.size() > kNamedMax) return Counted(ids.size(), noun);
+  if (ids.size() > kNamedMax) return CountOf(ids.size(), noun);
   std::string text = ids.size() == 1 ? noun : noun + "s";
   for (size_t i = 0; i < ids.size(); ++i) text += (i == 0 ? " " : ", ") + std::to_string(ids[i]);
   return text;
@@ -56,7 +53,7 @@ bool IsLive(const ClusterNode& node) { return node.state != "down"; }
 class HealthCheck {
  public:
   explicit HealthCheck(const ClusterStatus& cluster)
-      : cluster_(cluster), directory_(cluster.directory()) {
+      : cluster_(cluster), metadata_(cluster.directory()) {
     for (ClusterNode& node : cluster.members()) nodes_[node.node_id] = std::move(node);
     for (const NodeStatus& node : cluster.nodes) {
       if (node.status.ok()) answers_[node.node_id] = &node;
@@ -70,9 +67,9 @@ class HealthCheck {
       return Finish();
     }
     if (AwaitsBootstrap()) return ReportBootstrap();
-    ExamineDirectory();
+    ExamineMetadata();
     std::vector<ShardStatus> shards = cluster_.shards();
-    ExamineRing();
+    ExamineSlots();
     if (auto directory = cluster_.directory_shard(); directory.has_value()) {
       shards.push_back(*std::move(directory));
     }
@@ -131,14 +128,14 @@ class HealthCheck {
     return health;
   }
 
-  void ExamineDirectory() {
-    if (directory_.from_leader) return;
+  void ExamineMetadata() {
+    if (metadata_.from_leader) return;
     Add("directory_unknown", 0,
         "the leader of the metadata shard does not answer, so moves and repairs are on hold");
     if (!cluster_.directory_shard().has_value()) Tolerate(0);
   }
 
-  void ExamineRing() {
+  void ExamineSlots() {
     if (cluster_.knows_all_shards()) return;
     unavailable_ = true;
     Add("slots_unknown", 0, "some slots have no replica on any node that answers");
@@ -181,12 +178,12 @@ class HealthCheck {
     }
     const uint64_t majority = voters / 2 + 1;
     Tolerate(live >= majority ? live - majority : 0);
-    // A cluster keeps serving while its directory is down.
+    // A cluster keeps serving while its metadata shard is down.
     const bool serves = live >= majority && shard.leader_node_id != 0;
     if (!serves && shard.shard_id != 0) unavailable_ = true;
     const uint64_t wanted = WantedVoters(shard);
     if (voters < wanted) under_replicated_.push_back(shard.shard_id);
-    const std::string of_voters = std::to_string(live) + " of " + Counted(voters, "voter") + " up";
+    const std::string of_voters = std::to_string(live) + " of " + CountOf(voters, "voter") + " up";
     if (live < majority) {
       AddOfShard(shard.shard_id, "shard_without_quorum", 0, "no majority, " + of_voters);
     } else if (shard.leader_node_id == 0) {
@@ -195,7 +192,7 @@ class HealthCheck {
       AddOfShard(shard.shard_id, "shard_short_of_voters", 0, of_voters);
     } else if (voters < wanted) {
       AddOfShard(shard.shard_id, "shard_short_of_voters", 0,
-                 Counted(voters, "voter") + " instead of " + std::to_string(wanted));
+                 CountOf(voters, "voter") + " instead of " + std::to_string(wanted));
     }
   }
 
@@ -240,19 +237,19 @@ class HealthCheck {
   // A cluster may be too small for --replicas on purpose, but not one that has lost its nodes.
   uint64_t WantedVoters(const ShardStatus& shard) const {
     const uint32_t wanted =
-        shard.shard_id == 0 ? directory_.own_replicas_wanted : directory_.replicas_wanted;
+        shard.shard_id == 0 ? metadata_.own_replicas_wanted : metadata_.replicas_wanted;
     const uint32_t possible = sharding::PossibleReplicas(wanted, UsableNodes());
     // The metadata shard never has an even number of voters, as it would with --replicas=2.
-    const uint32_t asked = sharding::PossibleReplicas(wanted, directory_.replicas_wanted);
+    const uint32_t asked = sharding::PossibleReplicas(wanted, metadata_.replicas_wanted);
     return recovered_ ? std::max(possible, asked) : possible;
   }
 
   void ExamineReplicaCount() {
-    const uint32_t wanted = directory_.replicas_wanted;
+    const uint32_t wanted = metadata_.replicas_wanted;
     const uint32_t missing = wanted - std::min(wanted, UsableNodes());
     const uint32_t hosts = CountNodes(/*only_usable=*/false);
     const char* const unit = hosts < nodes_.size() ? "host" : "node";
-    const std::string add_nodes = "add " + Counted(missing, unit);
+    const std::string add_nodes = "add " + CountOf(missing, unit);
     if (!under_replicated_.empty()) {
       const std::string remedy =
           missing > 0 ? add_nodes : "flotilla cluster plan shows how the balancer will add them";
@@ -260,10 +257,10 @@ class HealthCheck {
           {"under_replicated",
            "replicas are missing from " + ShardsInWords(under_replicated_) + "; " + remedy,
            under_replicated_, 0});
-    } else if (directory_.from_leader && hosts < wanted) {
+    } else if (metadata_.from_leader && hosts < wanted) {
       Warn("too_few_nodes", 0,
            "--replicas is " + std::to_string(wanted) + ", but the cluster has only " +
-               Counted(hosts, unit) + "; " + add_nodes + " to replicate the data fully");
+               CountOf(hosts, unit) + "; " + add_nodes + " to replicate the data fully");
     }
   }
 
@@ -327,12 +324,12 @@ class HealthCheck {
     }
     if ((node.state == "draining" || node.state == "leaving") && held > 0) {
       Add("node_draining", node.node_id,
-          name + " is " + node.state + ": " + Counted(held, "replica") + " left");
+          name + " is " + node.state + ": " + CountOf(held, "replica") + " left");
     }
     const auto answer = answers_.find(node.node_id);
     if (answer == answers_.end()) return;
     const NodeStatus& status = *answer->second;
-    if (directory_.from_leader && node.duty.empty() && status.phase == "serving") {
+    if (metadata_.from_leader && node.duty.empty() && status.phase == "serving") {
       Add("node_not_listed", node.node_id,
           name + " has not registered with the metadata shard yet, or was refused");
     }
@@ -413,12 +410,12 @@ class HealthCheck {
     health_.state = health_.problems.empty() ? "healthy" : "degraded";
     if (unavailable_) health_.state = "unavailable";
     health_.failures_tolerated = unavailable_ ? 0 : tolerated_.value_or(0);
-    health_.steps = directory_.steps;
+    health_.steps = metadata_.steps;
     return std::move(health_);
   }
 
   const ClusterStatus& cluster_;
-  const DirectoryStatus directory_;
+  const DirectoryStatus metadata_;
   std::map<uint64_t, ClusterNode> nodes_;
   std::map<uint64_t, const NodeStatus*> answers_;
   std::map<Finding, std::vector<uint64_t>> of_shards_;

@@ -1,4 +1,4 @@
-// The directory and the nodes that it lists, merged from what the nodes say.
+// The metadata shard and the nodes that it lists, merged from what the nodes say.
 #include <algorithm>
 #include <map>
 #include <tuple>
@@ -14,15 +14,15 @@ namespace {
 // A node that is silent for longer counts as down. The balancer uses the same limit.
 constexpr double kDownAfterSeconds = 5;
 
-// Ranks the nodes' reports: the directory's leader with the newest term wins, otherwise the node
+// Ranks the nodes' reports: the metadata leader with the newest term wins, otherwise the node
 // with the newest map.
-auto Authority(const DirectoryStatus& directory) {
+auto Ca(const DirectoryStatus& directory) {
   const uint64_t term = directory.replica.has_value() ? directory.replica->term : 0;
   return std::make_tuple(directory.from_leader, directory.from_leader ? term : 0,
                          directory.map_version);
 }
 
-// Evidence about a node from sources other than the directory.
+// Evidence about a node from sources other than the metadata shard.
 struct Evidence {
   bool answers = false;
   bool is_connected = false;  // a node that answers is connected to it
@@ -38,8 +38,8 @@ Evidence EvidenceOf(uint64_t node_id, const std::vector<NodeStatus>& nodes) {
   return evidence;
 }
 
-// A newly elected directory leader cannot tell yet which nodes are silent. Connections fill that
-// gap, because they break when a process dies.
+// A newly elected metadata shard leader cannot tell yet which nodes are silent. Connections fill
+// that gap, because they break when a process dies.
 std::string StateOf(const ListedNode& listed, const Evidence& evidence) {
   if (listed.silent_seconds.value_or(0) > kDownAfterSeconds) return "down";
   if (!evidence.answers) return evidence.is_connected ? "unreachable" : "down";
@@ -76,13 +76,13 @@ std::string TroubleOf(const NodeStatus& status) {
   return status.disk_slow ? "disk slow" : "";
 }
 
-// Describes a node that answers but is missing from the directory's list.
-ClusterNode MakeUnlisted(const NodeStatus& status, bool directory_is_known) {
+// Describes a node that answers but is missing from the metadata shard's list.
+ClusterNode MakeUnlisted(const NodeStatus& status, bool metadata_is_known) {
   ClusterNode node;
   node.node_id = status.node_id;
   node.client_address = status.endpoint;
   node.state = status.phase;
-  if (status.phase == "serving") node.state = directory_is_known ? "not listed" : "up";
+  if (status.phase == "serving") node.state = metadata_is_known ? "not listed" : "up";
   return node;
 }
 
@@ -92,7 +92,7 @@ DirectoryStatus ClusterStatus::directory() const {
   const DirectoryStatus* best = nullptr;
   for (const NodeStatus& node : nodes) {
     if (!node.status.ok()) continue;
-    if (best == nullptr || Authority(*best) < Authority(node.directory)) best = &node.directory;
+    if (best == nullptr || Ca(*best) < Ca(node.directory)) best = &node.directory;
   }
   return best == nullptr ? DirectoryStatus() : *best;
 }
@@ -114,7 +114,7 @@ std::vector<ClusterNode> ClusterStatus::members() const {
   for (const auto& [node_id, status] : answers) members[node_id].trouble = TroubleOf(*status);
   for (const ShardStatus& shard : shards()) {
     for (const ShardReplica& replica : shard.replicas) {
-      // A copy of the directory may lack a node that joined just before the majority was lost.
+      // A copy of the metadata shard may lack a node that joined just before the majority was lost.
       if (!known.from_leader && members.count(replica.node_id) == 0) {
         ListedNode holder;
         holder.node_id = replica.node_id;

@@ -4,7 +4,7 @@
 #include <tuple>
 
 #include "flotilla/cluster_status.h"
-#include "sharding/slot_ring.h"
+#include "sharding/slot_owners.h"
 
 namespace flotilla {
 inline namespace client_v1 {
@@ -97,13 +97,13 @@ std::vector<ShardStatus> ClusterStatus::shards() const {
 }
 
 bool ClusterStatus::knows_all_shards() const {
-  sharding::SlotRing ring;
+  sharding::SlotOwners ring;
   for (const ShardStatus& shard : shards()) {
     if (shard.shard_version == 0) continue;
-    const sharding::Arc arc{{static_cast<uint16_t>(shard.first_slot)},
-                            {static_cast<uint16_t>(shard.last_slot)}};
+    const sharding::SlotRange slot_range{{static_cast<uint16_t>(shard.first_slot)},
+                                         {static_cast<uint16_t>(shard.last_slot)}};
     // If two claims conflict, either one will do for this check.
-    (void)ring.Claim({ShardId(shard.shard_id), arc, shard.shard_version});
+    (void)ring.Claim({ShardId(shard.shard_id), slot_range, shard.shard_version});
   }
   return ring.IsCovered();
 }

@@ -19,22 +19,20 @@ flotilla_library(kv
     apply/sweep.cc
     apply/txn_parts.cc
     apply/txn_steps.cc
-    commands/field_codec.cc
-    commands/limits.cc
     commands/operations.cc
     commands/restore_page.cc
     commands/txn_operations.cc
     commands/validator.cc
-    directory/directory.cc
-    directory/directory_operations.cc
-    directory/operation_record.cc
+    metadata/metadata.cc
+    metadata/metadata_operations.cc
+    metadata/operation_record.cc
     redis/arguments.cc
     redis/commands.cc
     redis/hash_commands.cc
     redis/key_commands.cc
     redis/key_copies.cc
     redis/reply.cc
-    redis/shortening.cc
+    redis/rewritten_bytes.cc
     redis/string_commands.cc
     restore/restoring.cc
     rows/change_log.cc
@@ -67,6 +65,7 @@ flotilla_library(kv
     state_machine.h
     txn_state.h
     txn_tally.h
+    typed_results.h
     apply/data_operations.h
     apply/intents.h
     apply/redis_calls.h
@@ -75,7 +74,6 @@ flotilla_library(kv
     apply/txn_steps.h
     commands/condition.h
     commands/definition.h
-    commands/field_codec.h
     commands/history_operations.h
     commands/key_operations.h
     commands/lease_listings.h
@@ -85,18 +83,18 @@ flotilla_library(kv
     commands/reads.h
     commands/redis_call.h
     commands/restore_page.h
-    commands/snapshot_operations.h
+    commands/snapshot_read_operations.h
     commands/txn_ids.h
     commands/txn_operations.h
     commands/validator.h
-    directory/directory.h
-    directory/operation_record.h
+    metadata/metadata.h
+    metadata/operation_record.h
     redis/arguments.h
     redis/commands.h
     redis/key_copies.h
     redis/lifetimes.h
     redis/reply.h
-    redis/shortening.h
+    redis/rewritten_bytes.h
     redis/store.h
     restore/restoring.h
     rows/change_log.h

@@ -26,6 +26,7 @@ struct ShardOrigin {
   ShardId parent;
   LogIndex split;
 
+  static void Fields(auto& self, auto& codec) { codec(self.parent, self.split); }
   friend bool operator==(const ShardOrigin&, const ShardOrigin&) = default;
 };
 
@@ -34,6 +35,7 @@ struct ShardSplit {
   LogIndex index;
   sharding::ShardDescriptor child;
 
+  static void Fields(auto& self, auto& codec) { codec(self.index, self.child); }
   friend bool operator==(const ShardSplit&, const ShardSplit&) = default;
 };
 

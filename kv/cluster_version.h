@@ -14,11 +14,11 @@ struct ReadRequest;
 inline constexpr uint32_t kNewestClusterVersion = 4;
 
 // The first version with each of the formats that a node writes without a request.
-inline constexpr uint32_t kVersionWithCensus = 2;
+inline constexpr uint32_t kVersionWithIndexRecord = 2;
 inline constexpr uint32_t kVersionWithElapsedTime = 2;
 inline constexpr uint32_t kVersionWithRedisAddress = 2;
 inline constexpr uint32_t kVersionWithScrubbing = 2;
-inline constexpr uint32_t kVersionWithDescent = 3;
+inline constexpr uint32_t kVersionWithCopyHistory = 3;
 inline constexpr uint32_t kVersionWithNodesDigest = 3;
 inline constexpr uint32_t kVersionWithMajorityTime = 3;
 inline constexpr uint32_t kVersionWithBlindPuts = 3;
@@ -29,7 +29,7 @@ inline constexpr uint32_t kVersionWithPreparedRemovals = 4;
 inline constexpr uint32_t kVersionWithRecordedIntents = 4;
 inline constexpr uint32_t kVersionWithKeepTtlLeases = 4;
 inline constexpr uint32_t kVersionWithDiskReports = 4;
-inline constexpr uint32_t kVersionWithLargerDirectory = 4;
+inline constexpr uint32_t kVersionWithLargerMetadata = 4;
 inline constexpr uint32_t kVersionWithRelays = 4;
 inline constexpr uint32_t kVersionWithSavedViews = 4;
 inline constexpr uint32_t kVersionWithReapingPastLocks = 4;

@@ -80,15 +80,6 @@ std::optional<sharding::Slot> SlotOf(const Command& command);
 // neither.
 std::string_view RoutingKeyOf(const Command& command);
 
-// What a node needs to know about a command that it otherwise passes on as bytes.
-struct CommandSummary {
-  std::optional<sharding::Slot> slot;
-  // False for deletes and for the sessions that they need, which pass while space is short.
-  bool needs_space = true;
-};
-// Decodes the command, so callers ask only when they need the answer. A malformed command gets the
-// defaults.
-CommandSummary Summarize(std::string_view command);
 // Whether the operation is a transaction, or a part of one, that changes no key. It is safe to
 // repeat, and so needs no session.
 bool OnlyReads(const Operation& operation);
@@ -99,14 +90,36 @@ absl::StatusOr<Command> DecodeCommand(std::string_view bytes);
 std::optional<WriteIdentity> IdentityOfPut(std::string_view bytes);
 // These read only the head, too. The tag of a malformed command is 0.
 uint8_t TagNumberOf(std::string_view bytes);
-bool IsLock(std::string_view bytes);
+Handling HandlingOf(std::string_view bytes);
 // Returns the command as it goes to the log, if that differs: with `user` if it creates state that
 // is limited by user, and without any user if the cluster version has no place for one.
 std::optional<std::string> WithUser(std::string_view bytes, std::string_view user,
                                     uint32_t cluster_version);
-// Renewals, revocations and the last steps of transactions must get through an overload, or it
-// would end leases and keep locks.
-bool PassesOverload(std::string_view bytes);
+
+// An encoded command that is decoded at most once, and only if a caller needs more than its head.
+// It lives on the stack while a node routes and admits a write. A write that waits keeps only its
+// bytes, because the node's budget counts only those.
+class LazyCommand {
+ public:
+  // The bytes must last until the command is decoded.
+  explicit LazyCommand(std::string_view bytes) : bytes_(bytes), handling_(HandlingOf(bytes)) {}
+
+  Handling handling() const { return handling_; }
+  absl::StatusOr<Command>& Decoded() {
+    if (!decoded_.has_value()) decoded_.emplace(DecodeCommand(bytes_));
+    return *decoded_;
+  }
+  std::optional<sharding::Slot> Slot() {
+    return Decoded().ok() ? SlotOf(*Decoded()) : std::nullopt;
+  }
+  // False for deletes and for the sessions that they need, which pass while space is short.
+  bool NeedsSpace();
+
+ private:
+  const std::string_view bytes_;
+  const Handling handling_;
+  std::optional<absl::StatusOr<Command>> decoded_;
+};
 
 // The payload of an EntryKind::kCommand.
 //
@@ -120,8 +133,7 @@ struct EntryPayload {
   Elapsed elapsed;
 };
 absl::StatusOr<EntryPayload> DecodeEntryPayload(std::string_view bytes);
-// Whether the entry has only puts, lease renewals and BeginTxn, which a follower gathers into large
-// batches. Reads only the heads of its commands.
+// Whether all commands of the entry have Handling::may_be_applied_late. Reads only their heads.
 bool MayBeAppliedLate(std::string_view payload);
 
 }  // namespace flotilla::kv

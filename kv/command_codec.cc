@@ -5,10 +5,10 @@
 #include <vector>
 
 #include "base/coding.h"
+#include "base/field_codec.h"
 #include "base/status_macros.h"
 #include "kv/cluster_version.h"
 #include "kv/command.h"
-#include "kv/commands/field_codec.h"
 #include "kv/formats.h"
 
 namespace flotilla::kv {
@@ -83,11 +83,6 @@ CommandHead HeadOf(std::string_view command) {
 
 bool IsPutTag(uint8_t tag) { return tag == Put::kPlain.number || tag == Put::kExpiring.number; }
 
-template <typename... Ts>
-bool IsTagOfAny(uint8_t tag) {
-  return ((std::ranges::count(Ts::kTags, tag, &Tag::number) > 0) || ...);
-}
-
 bool IsFarTtl(uint64_t ttl_ms) {
   constexpr uint64_t kCenturyMs = uint64_t{36'525} * 24 * 60 * 60 * 1000;
   return ttl_ms > kCenturyMs;
@@ -157,7 +152,7 @@ std::optional<WriteIdentity> IdentityOfPut(std::string_view bytes) {
 
 uint8_t TagNumberOf(std::string_view bytes) { return HeadOf(bytes).tag; }
 
-bool IsLock(std::string_view bytes) { return HeadOf(bytes).tag == Lock::kTags[0].number; }
+Handling HandlingOf(std::string_view bytes) { return kLogTags.HandlingOf(HeadOf(bytes).tag); }
 
 std::optional<std::string> WithUser(std::string_view bytes, std::string_view user,
                                     uint32_t cluster_version) {
@@ -166,20 +161,13 @@ std::optional<std::string> WithUser(std::string_view bytes, std::string_view use
   if (!has_users) user = {};
   const CommandHead head = HeadOf(bytes);
   if (head.user == user) return std::nullopt;
-  if (has_users && !IsTagOfAny<OpenSession, GrantLease, BeginTxn>(head.tag)) return std::nullopt;
+  if (has_users && !kLogTags.HandlingOf(head.tag).names_user) return std::nullopt;
   std::string out;
   PutFormat(out, Format::kCommand);
   PutVarint(out, head.keyspace);
   PutUser(out, user);
   out.append(head.after_user);
   return out;
-}
-
-bool PassesOverload(std::string_view bytes) {
-  const uint8_t tag = HeadOf(bytes).tag;
-  return tag == RenewLease::kTags[0].number || tag == RevokeLease::kTags[0].number ||
-         tag == FinishTxn::kTags[0].number || tag == ReleaseHold::kTags[0].number ||
-         tag == DropView::kTags[0].number;
 }
 
 uint32_t VersionNeededBy(std::string_view command, uint32_t at_least) {
@@ -201,13 +189,10 @@ uint32_t VersionNeededBy(std::string_view command, uint32_t at_least) {
                   std::visit([](const auto& one) { return VersionOf(one); }, decoded->operation));
 }
 
-// A BeginTxn counts as a put: it is the whole commit of a script within one shard.
 bool MayBeAppliedLate(std::string_view payload) {
   const absl::StatusOr<EntryPayload> entry = DecodeEntryPayload(payload);
   return entry.ok() && std::ranges::all_of(entry->commands, [](std::string_view command) {
-           const uint8_t tag = HeadOf(command).tag;
-           return IsPutTag(tag) || tag == RenewLease::kTags[0].number ||
-                  tag == BeginTxn::kTags[0].number;
+           return HandlingOf(command).may_be_applied_late;
          });
 }
 

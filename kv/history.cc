@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/limit.h"
 
 namespace flotilla::kv {
 
@@ -49,7 +50,7 @@ size_t ChangePage::ByteSize() const {
 
 bool ChangePager::Visit(const Change& change) {
   // A page also ends, perhaps empty, after this many bytes of changes that nobody wanted.
-  constexpr size_t kMaxVisitedBytes = 8 << 20;
+  FLOTILLA_LIMIT(size_t, kMaxVisitedBytes, 8 << 20, 1);
   if (change.command != command_) {
     if (bytes_ >= max_bytes_ || visited_bytes_ >= kMaxVisitedBytes) return EndAt(page_.through);
     command_ = change.command;

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "base/coding.h"
+#include "base/limit.h"
 #include "kv/row.h"
 
 namespace flotilla::kv {
@@ -74,7 +75,7 @@ struct ChangePage {
 class ChangePager {
  public:
   // A response with such a page still fits gRPC's default limit of 4 MiB.
-  static constexpr size_t kMaxBytes = (4 << 20) - (64 << 10);
+  FLOTILLA_LIMIT(size_t, kMaxBytes, (4 << 20) - (64 << 10), 256);
 
   // The page ends at the first command that follows `max_bytes` of changes.
   ChangePager(uint64_t after, size_t max_bytes) : page_{.through = after}, max_bytes_(max_bytes) {}

@@ -5,7 +5,7 @@
 
 #include "kv/expiry.h"
 #include "kv/history.h"
-#include "sharding/arc_cover.h"
+#include "sharding/slot_cover.h"
 
 namespace flotilla::kv {
 
@@ -35,7 +35,7 @@ bool Overlaps(const KeySpan& range, const KeyUse& use) {
   return IsInRange(first, range.from, range.to) && Covers(use, first);
 }
 
-void LockTable::VisitParts(const KeyUse& use, const sharding::Arc& slots, uint64_t clock_ms,
+void LockTable::VisitParts(const KeyUse& use, const sharding::SlotRange& slots, uint64_t clock_ms,
                            LockVisitor visit) const {
   const auto meets = [&](uint64_t deadline_ms) {
     return use.access != Access::kRead || Expiry{deadline_ms}.HasPassed(clock_ms);
@@ -74,7 +74,8 @@ LockHolder LockTable::Find(const KeyUse& use) const {
     return false;
   };
   VisitHold(use, take);
-  if (found == kNoLockHolder) VisitParts(use, state_.descriptor.arc, state_.expiry.clock_ms, take);
+  if (found == kNoLockHolder)
+    VisitParts(use, state_.descriptor.slot_range, state_.expiry.clock_ms, take);
   return found;
 }
 
@@ -82,12 +83,22 @@ LockHolder LockTable::FindIntent(absl::FunctionRef<bool(const KeyLock&)> matches
   for (const auto& part : state_.txns.parts) {
     if (part->is_recorded()) continue;
     for (const KeyLock& lock : part->keys) {
-      if (lock.has_intent && state_.descriptor.arc.Contains(lock.slot) && matches(lock)) {
+      if (lock.has_intent && state_.descriptor.slot_range.Contains(lock.slot) && matches(lock)) {
         return part->number;
       }
     }
   }
   return kNoLockHolder;
+}
+
+bool LockTable::HasRecordedIntent(const std::string& from, const std::string& to) const {
+  const auto is_in_range = [&](const KeyLock& lock) {
+    return lock.has_intent && state_.descriptor.slot_range.Contains(lock.slot) &&
+           IsInRange(lock.key, from, to);
+  };
+  return std::ranges::any_of(state_.txns.parts, [&](const auto& part) {
+    return part->is_recorded() && std::ranges::any_of(part->keys, is_in_range);
+  });
 }
 
 LockHolder LockTable::FindOlderThan(const Hold& hold) const {
@@ -97,14 +108,15 @@ LockHolder LockTable::FindOlderThan(const Hold& hold) const {
     return false;
   };
   for (const KeySpan& range : hold.ranges) {
-    VisitParts({Access::kRead, range.from, &range.to}, state_.descriptor.arc, hold.clock_ms, take);
+    VisitParts({Access::kRead, range.from, &range.to}, state_.descriptor.slot_range, hold.clock_ms,
+               take);
   }
   return found;
 }
 
 std::optional<LockTable::Boundary> LockTable::FindBoundary(const ScanPage& page) const {
-  const std::optional<sharding::Arc> slots =
-      sharding::Overlap(page.slots.value_or(sharding::Arc()), state_.descriptor.arc);
+  const std::optional<sharding::SlotRange> slots =
+      sharding::Overlap(page.slots.value_or(sharding::SlotRange()), state_.descriptor.slot_range);
   if (!slots.has_value()) return std::nullopt;
   std::optional<Boundary> nearest;
   const auto take = [&](LockHolder holder, const std::string& from, const std::string* to) {

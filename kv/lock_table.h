@@ -27,6 +27,8 @@ class LockTable {
   LockHolder Find(const KeyUse& use) const;
   // Returns a transaction with an unrecorded intent on a key of the shard that `matches` accepts.
   LockHolder FindIntent(absl::FunctionRef<bool(const KeyLock&)> matches) const;
+  // Whether RecordIntents has passed an intent in [from, to) that is still open.
+  bool HasRecordedIntent(const std::string& from, const std::string& to) const;
   // Returns a transaction that must finish before the hold's ranges can be read.
   LockHolder FindOlderThan(const Hold& hold) const;
 
@@ -44,7 +46,7 @@ class LockTable {
   using LockVisitor =
       absl::FunctionRef<bool(LockHolder holder, const std::string& from, const std::string* to)>;
   // Visits the locks of transactions that the use meets in these slots, at that time.
-  void VisitParts(const KeyUse& use, const sharding::Arc& slots, uint64_t clock_ms,
+  void VisitParts(const KeyUse& use, const sharding::SlotRange& slots, uint64_t clock_ms,
                   LockVisitor visit) const;
   void VisitHold(const KeyUse& use, LockVisitor visit) const;
 

@@ -32,6 +32,7 @@ struct ReadRequest {
   bool ignores_locks = false;
 };
 
+// GetLease, GetTxn and OpenSnapshot also have a result in kv/typed_results.h.
 struct ReadResult {
   // The state that was read does not own a key's slot.
   bool wrong_shard = false;
@@ -39,9 +40,7 @@ struct ReadResult {
   // redis::ReadCall: one per reply, as its value. GetLease: the keys. redis::CopyKeys: one per
   // key, whose value is the encoded copy. ReadChanges: the keys of open transactions.
   std::vector<std::optional<Row>> rows;
-  // ScanPage with count_only. GetLease: the milliseconds that are left. GetTxn: 1 if the record
-  // exists. OpenSnapshot: the view.
-  uint64_t count = 0;
+  uint64_t count = 0;  // ScanPage with count_only
   // ScanPage: the next page's `from`, or with `reverse` its `to`; nullopt: the range is done. It
   // stays valid whichever shards own the rest of the range by then.
   std::optional<std::string> resume_key;
@@ -49,12 +48,12 @@ struct ReadResult {
   uint64_t revision = 0;       // the shard's newest version in that state
   uint64_t shard_version = 0;  // of the descriptor in that state
   // ScanPage, ReadChanges: that descriptor's slots. The page covers only these.
-  std::optional<sharding::Arc> arc;
+  std::optional<sharding::SlotRange> slot_range;
   uint64_t lease_ttl_ms = 0;  // GetLease; 0: there is no such lease
   // ReadChanges: one page. A vector keeps the results of other reads small.
   std::vector<ChangePage> change_pages{};
   // OpenSnapshot: the slots of each shard that has pinned the view, ascending.
-  std::vector<sharding::Arc> view_arcs{};
+  std::vector<sharding::SlotRange> view_slot_ranges{};
   // The read has met a lock at `resume_key`, and has no answer. The replica keeps such a read
   // waiting, so this is not encoded.
   LockHolder locked_by = kNoLockHolder;

@@ -4,9 +4,9 @@
 #include <variant>
 
 #include "base/coding.h"
+#include "base/field_codec.h"
 #include "base/status_macros.h"
 #include "kv/cluster_version.h"
-#include "kv/commands/field_codec.h"
 #include "kv/formats.h"
 #include "kv/read.h"
 #include "kv/row.h"
@@ -29,28 +29,17 @@ static_assert(kReadTags.FitsReleases(kLastReadTagOfVersion),
 enum ResultFlag : uint8_t {
   kWrongShard = 1 << 0,
   kHasResumeKey = 1 << 1,
-  kNamesArc = 1 << 2,
+  kNamesSlotRange = 1 << 2,
   kHasLease = 1 << 3,
   kHasChanges = 1 << 4,
-  kHasViewArcs = 1 << 5,
+  kHasViewSlotRanges = 1 << 5,
 };
 constexpr uint8_t kAllResultFlags = (1 << 6) - 1;
 
-void PutChangePage(std::string& out, const ChangePage& page) {
-  out.reserve(out.size() + page.ByteSize());
-  FieldWriter{out}.Flags(page.has_more, page.is_partial, page.is_compacted);
-  PutVarint(out, page.through);
-  PutVarint(out, page.changes.size());
-  for (const Change& change : page.changes) PutChange(out, change);
-}
-
-ChangePage TakeChangePage(Decoder& in) {
-  ChangePage page;
-  FieldReader{in}.Flags(page.has_more, page.is_partial, page.is_compacted);
-  page.through = in.Varint();
-  const uint64_t count = in.Varint();
-  for (uint64_t i = 0; in.ok() && i < count; ++i) page.changes.push_back(TakeChange(in));
-  return page;
+void ChangePageFields(auto& page, auto codec) {
+  codec.Flags(page.has_more, page.is_partial, page.is_compacted);
+  codec(page.through);
+  codec.List(page.changes, [&codec](auto& change) { codec.Custom(change, PutChange, TakeChange); });
 }
 
 std::string TakeString(Decoder& in) { return std::string(in.String()); }
@@ -85,28 +74,29 @@ std::string EncodeReadResult(const ReadResult& result) {
   for (const std::optional<Row>& row : result.rows) {
     if (row.has_value()) size += row->key.size() + row->value.size() + 32;
   }
+  for (const ChangePage& page : result.change_pages) size += page.ByteSize();
   std::string out;
   out.reserve(size);
   PutFormat(out, Format::kReadResult);
   uint8_t flags = 0;
   if (result.wrong_shard) flags |= kWrongShard;
   if (result.resume_key.has_value()) flags |= kHasResumeKey;
-  if (result.arc.has_value()) flags |= kNamesArc;
+  if (result.slot_range.has_value()) flags |= kNamesSlotRange;
   if (result.lease_ttl_ms != 0) flags |= kHasLease;
   if (!result.change_pages.empty()) flags |= kHasChanges;
-  if (!result.view_arcs.empty()) flags |= kHasViewArcs;
+  if (!result.view_slot_ranges.empty()) flags |= kHasViewSlotRanges;
   PutFixed8(out, flags);
   PutVarint(out, result.applied.value());
   PutVarint(out, result.revision);
   PutVarint(out, result.shard_version);
   PutVarint(out, result.count);
   if (result.resume_key.has_value()) PutString(out, *result.resume_key);
-  if (result.arc.has_value()) PutArc(out, *result.arc);
+  if (result.slot_range.has_value()) FieldWriter{out}(*result.slot_range);
   PutVarint(out, result.rows.size());
   for (const std::optional<Row>& row : result.rows) PutRow(out, row ? &*row : nullptr);
   if ((flags & kHasLease) != 0) PutVarint(out, result.lease_ttl_ms);
-  if ((flags & kHasChanges) != 0) PutChangePage(out, result.change_pages.front());
-  if ((flags & kHasViewArcs) != 0) FieldWriter{out}(result.view_arcs);
+  if ((flags & kHasChanges) != 0) ChangePageFields(result.change_pages.front(), FieldWriter(out));
+  if ((flags & kHasViewSlotRanges) != 0) FieldWriter{out}(result.view_slot_ranges);
   return out;
 }
 
@@ -122,12 +112,13 @@ absl::StatusOr<ReadResult> DecodeReadResult(std::string_view bytes) {
   result.shard_version = in.Varint();
   result.count = in.Varint();
   if ((flags & kHasResumeKey) != 0) result.resume_key = TakeString(in);
-  if ((flags & kNamesArc) != 0) result.arc = TakeArc(in);
+  if ((flags & kNamesSlotRange) != 0) FieldReader{in}(result.slot_range.emplace());
   const uint64_t count = in.Varint();
   for (uint64_t i = 0; in.ok() && i < count; ++i) result.rows.push_back(TakeRow(in));
   if ((flags & kHasLease) != 0) result.lease_ttl_ms = in.Varint();
-  if ((flags & kHasChanges) != 0) result.change_pages.push_back(TakeChangePage(in));
-  if ((flags & kHasViewArcs) != 0) FieldReader{in}(result.view_arcs);
+  if ((flags & kHasChanges) != 0)
+    ChangePageFields(result.change_pages.emplace_back(), FieldReader(in));
+  if ((flags & kHasViewSlotRanges) != 0) FieldReader{in}(result.view_slot_ranges);
   FLOTILLA_RETURN_IF_ERROR(in.Finish(kResultName));
   return result;
 }

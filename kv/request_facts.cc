@@ -46,7 +46,7 @@ std::optional<sharding::Slot> AddressedSlotOfAny(const std::variant<Ts...>& requ
 }
 
 template <typename T>
-bool NeedsSpace(const T& operation) {
+bool MayGrow(const T& operation) {
   if constexpr (requires { operation.Grows(); }) {
     return operation.Grows();
   } else {
@@ -124,9 +124,7 @@ std::optional<sharding::Slot> SlotOf(const ReadRequest& read) {
   bool is_first = true;
   ListKeys(read, [&](const KeyUse& use) {
     if (!is_first && !shared.has_value()) return;
-    const std::optional<sharding::Slot> slot = use.range_end == nullptr
-                                                   ? sharding::SlotOf(use.key)
-                                                   : sharding::SlotOfRange(use.key, *use.range_end);
+    const std::optional<sharding::Slot> slot = use.Slot();
     shared = is_first || shared == slot ? slot : std::nullopt;
     is_first = false;
   });
@@ -153,13 +151,14 @@ bool OnlyReads(const Operation& operation) {
   return call != nullptr && call->is_transaction && !call->Writes();
 }
 
-CommandSummary Summarize(std::string_view command) {
-  const absl::StatusOr<Command> decoded = DecodeCommand(command);
-  if (!decoded.ok()) return {};
-  const auto needs_space = [](const auto& operation) { return NeedsSpace(operation); };
+bool LazyCommand::NeedsSpace() {
+  const absl::StatusOr<Command>& decoded = Decoded();
+  if (!decoded.ok()) return true;
+  const auto needs_space = [](const auto& operation) { return MayGrow(operation); };
   const bool grows = std::visit(needs_space, decoded->operation) || StoresRowsInSession(*decoded);
-  // The system rows are few and bounded, and a full disk must not keep a user's rights in force.
-  return {.slot = SlotOf(*decoded), .needs_space = decoded->keyspace != kSystemKeyspace && grows};
+  // The system rows are few and bounded, and a full disk must not keep a user's permissions in
+  // force.
+  return decoded->keyspace != kSystemKeyspace && grows;
 }
 
 }  // namespace flotilla::kv

@@ -8,8 +8,8 @@
 
 #include "base/check.h"
 #include "base/coding.h"
+#include "base/field_codec.h"
 #include "base/status_macros.h"
-#include "kv/commands/field_codec.h"
 #include "kv/formats.h"
 
 namespace flotilla::kv {
@@ -29,7 +29,7 @@ enum Field : uint64_t {
   kHasSessionToken = 1 << 5,
   kConditionsHeld = 1 << 6,  // no bytes of its own
   kReplayed = 1 << 7,        // no bytes of its own
-  kHasArc = 1 << 8,
+  kHasSlotRange = 1 << 8,
   kHasRows = 1 << 9,
   kHasVotes = 1 << 10,
   kAllFields = (1 << 11) - 1,
@@ -45,7 +45,7 @@ uint64_t FieldsOf(const CommandResult& result) {
   if (!result.session_token.empty()) fields |= kHasSessionToken;
   if (result.conditions_held) fields |= kConditionsHeld;
   if (result.replayed) fields |= kReplayed;
-  if (result.arc.has_value()) fields |= kHasArc;
+  if (result.slot_range.has_value()) fields |= kHasSlotRange;
   if (!result.rows.empty()) fields |= kHasRows;
   if (!result.votes.empty()) fields |= kHasVotes;
   return fields;
@@ -65,7 +65,7 @@ void PutBody(std::string& out, const CommandResult& result) {
   if ((fields & kHasDeleted) != 0) PutVarint(out, result.deleted);
   if ((fields & kHasNextKey) != 0) PutString(out, result.next_key);
   if ((fields & kHasSessionToken) != 0) PutString(out, result.session_token);
-  if ((fields & kHasArc) != 0) PutArc(out, *result.arc);
+  if ((fields & kHasSlotRange) != 0) FieldWriter{out}(*result.slot_range);
   FLOTILLA_CHECK_LE(result.rows.size(), 1U);
   if ((fields & kHasRows) != 0) PutRow(out, &result.rows.front());
   if ((fields & kHasVotes) != 0) FieldWriter{out}(result.votes);
@@ -99,7 +99,7 @@ CommandResult TakeBody(Decoder& in, Level level) {
   if ((fields & kHasDeleted) != 0) result.deleted = in.Varint();
   if ((fields & kHasNextKey) != 0) result.next_key = std::string(in.String());
   if ((fields & kHasSessionToken) != 0) result.session_token = std::string(in.String());
-  if ((fields & kHasArc) != 0) result.arc = TakeArc(in);
+  if ((fields & kHasSlotRange) != 0) FieldReader{in}(result.slot_range.emplace());
   if ((fields & kHasRows) != 0) {
     std::optional<Row> row = TakeRow(in);
     if (!row.has_value()) in.Fail();

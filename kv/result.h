@@ -30,7 +30,7 @@ enum class ResultCode : uint8_t {
   kSessionUnknown = 6,     // expired, closed, or never registered here
   kSequenceForgotten = 7,  // the client has acknowledged this sequence number
   kWindowFull = 8,         // too many unacknowledged results in the session
-  kWrongShard = 9,         // the slot is not in this shard's arc
+  kWrongShard = 9,         // the slot is not in this shard's slot range
   kInvalid = 10,           // refused by validation
   kEntryFull = 11,         // the commands before it used up their entry's budget; try again
   // The session was opened in a parent of this shard after the split. None of its writes can have
@@ -45,11 +45,11 @@ enum class ResultCode : uint8_t {
   kLeaseNotFound = 16,
   kTooManyLeases = 17,
   kTooManyLeasedKeys = 18,
-  // The command has met a lock, whose LockHolder is the version. The leader keeps such a write
-  // waiting, so the code never reaches a client.
+  // The command has met a lock. The leader keeps such a write waiting, so the code never reaches a
+  // client.
   kLocked = 19,
   kTooManyLocks = 20,  // the shard holds as many locks and intents as it may; try again
-  // For a coordinator: the shard has locked its part of a transaction, and `votes` has its vote.
+  // For a coordinator: the shard has locked its part of a transaction, and has voted.
   kPrepared = 21,
 };
 std::string_view ToString(ResultCode code);
@@ -71,6 +71,7 @@ struct Vote {
   friend bool operator==(const Vote&, const Vote&) = default;
 };
 
+// The comments describe operations on keys. Read other results through kv/typed_results.h.
 struct CommandResult {
   ResultCode code = ResultCode::kOk;
   // The version of the row that was written or found. 0: absent.
@@ -90,8 +91,8 @@ struct CommandResult {
   uint64_t deleted = 0;
   std::string next_key;
   // DeleteRange: the slots that the shard owned when the page ran. A retry after a split must get
-  // the same arc, or the client would delete the other half's page a second time.
-  std::optional<sharding::Arc> arc;
+  // the same slot range, or the client would delete the other half's page a second time.
+  std::optional<sharding::SlotRange> slot_range;
   // OpenSession: the encoded token.
   std::string session_token;
   // This is the recorded answer to an earlier attempt; the write did not run again.

@@ -15,7 +15,7 @@
 #include <string_view>
 #include <vector>
 
-#include "kv/commands/snapshot_operations.h"
+#include "kv/commands/snapshot_read_operations.h"
 #include "kv/commands/txn_ids.h"
 #include "sharding/slot.h"
 
@@ -82,7 +82,7 @@ struct TxnRecord {
   TxnId id;
   std::string session_token{};  // encoded; empty: the call has no session
   uint64_t sequence = 0;
-  std::vector<sharding::Arc> slots{};  // TxnBody::Slots
+  std::vector<sharding::SlotRange> slots{};  // TxnBody::Slots
   // These are set by the commit.
   LogPosition decision{};
   std::vector<PreparedSlots> prepares{};

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "kv/typed_results.h"
 
 namespace flotilla::kv {
 
@@ -27,16 +28,19 @@ void TxnTally::Add(CommandResult result) {
     settled_ = CommandResult{.code = result.code};
     return;
   }
-  FLOTILLA_CHECK(result.votes.size() == 1 && result.arc.has_value());
-  const Vote& vote = result.votes.front();
+  const Vote& vote = VoteOf(result);
   FLOTILLA_CHECK_EQ(vote.counts.size(), counts_.size());
   for (size_t i = 0; i < counts_.size(); ++i) counts_[i] += vote.counts[i];
   intent_bytes_ += vote.intent_bytes;
-  prepares_.push_back({*result.arc, vote.position});
+  // No slot votes twice.
+  FLOTILLA_DCHECK(std::ranges::none_of(prepares_, [&result](const PreparedSlots& earlier) {
+    return earlier.slots.Contains(result.slot_range->first);
+  }));
+  prepares_.push_back({*result.slot_range, vote.position});
 
   std::vector<uint32_t> positions;  // of the part's operations in the whole transaction
   for (uint32_t i = 0; i < slots_.size(); ++i) {
-    if (result.arc->Contains(slots_[i])) positions.push_back(i);
+    if (result.slot_range->Contains(slots_[i])) positions.push_back(i);
   }
   if (vote.code != ResultCode::kOk) {
     // Operations on different keys are independent, so the first one to fail is the earliest.

@@ -1,10 +1,11 @@
 flotilla_library(node
   SOURCES
-    cluster_directory.cc
-    cluster_directory_operations.cc
-    cluster_directory_settings.cc
+    cluster_metadata.cc
+    cluster_metadata_operations.cc
+    cluster_metadata_settings.cc
     cluster_join.cc
     cluster_upgrade.cc
+    disk_monitor.cc
     node_impl.cc
     node_peers.cc
     peer_table.cc
@@ -13,26 +14,22 @@ flotilla_library(node
     request_router.cc
     shard_locator.cc
     api/errors.cc
-    api/founding_plan.cc
     api/node_metrics.cc
     api/request.cc
     api/status.cc
     api/transfer_meter.cc
     peer/address_codec.cc
-    peer/descent.cc
-    peer/directory_messages.cc
+    peer/copy_history.cc
+    peer/metadata_messages.cc
     peer/envelope.cc
-    peer/load_sample.cc
     peer/outbox.cc
     peer/peer_clocks.cc
     peer/relaying_transport.cc
     peer/request_codec.cc
-    peer/scrub_messages.cc
-    peer/shard_order.cc
     placement/balancer.cc
     placement/cluster_watch.cc
-    placement/directory_keeper.cc
-    placement/directory_reporter.cc
+    placement/metadata_keeper.cc
+    placement/metadata_reporter.cc
     placement/load_watch.cc
     placement/plan_basis.cc
     placement/plan_progress.cc
@@ -40,31 +37,33 @@ flotilla_library(node
     placement/requested_step.cc
     placement/split_reason.cc
     placement/step_end.cc
-    replica/backup_readers.cc
-    replica/checkpoint_maker.cc
-    replica/child_preparation.cc
-    replica/load_meter.cc
-    replica/log_trimmer.cc
-    replica/memtable_budget.cc
-    replica/repairs.cc
+    replica/leader_maintenance.cc
     replica/replica.cc
-    replica/replica_membership.cc
-    replica/replica_reopen.cc
     replica/replica_report.cc
-    replica/replica_requests.cc
-    replica/replica_requests_reads.cc
-    replica/replica_shared.cc
-    replica/replica_start.cc
-    replica/round_pacer.cc
-    replica/shard_splitter.cc
     replica/snapshot_installer.cc
-    replica/snapshot_receiver.cc
-    replica/snapshot_sender.cc
-    replica/write_throttle.cc
+    replica/log/backup_readers.cc
+    replica/log/log_trimmer.cc
+    replica/log/memtable_budget.cc
+    replica/members/repairs.cc
+    replica/members/replica_membership.cc
+    replica/serving/load_meter.cc
+    replica/serving/replica_reads.cc
+    replica/serving/replica_requests.cc
+    replica/serving/replica_writes.cc
+    replica/serving/write_throttle.cc
+    replica/shared/replica_shared.cc
+    replica/shared/round_pacer.cc
+    replica/snapshots/checkpoint_maker.cc
+    replica/snapshots/snapshot_receiver.cc
+    replica/snapshots/snapshot_sender.cc
+    replica/split/child_preparation.cc
+    replica/split/shard_splitter.cc
+    replica/start/replica_reopen.cc
+    replica/start/replica_start.cc
     requests/divided_get.cc
     requests/forwarder.cc
     requests/freshness.cc
-    requests/lock_queues.cc
+    requests/lease_lock_queues.cc
     requests/pending_reads.cc
     requests/pending_request.cc
     requests/pending_writes.cc
@@ -76,7 +75,7 @@ flotilla_library(node
     state/applier_child.cc
     state/applier_reads.cc
     state/child_draft.cc
-    state/data_folder.cc
+    state/data_dir.cc
     state/disk_health.cc
     state/disk_probe.cc
     state/reap_pace.cc
@@ -94,14 +93,15 @@ flotilla_library(node
     txn/finisher.cc
     txn/hold_keeper.cc
     txn/lock_ages.cc
-    txn/lock_waiters.cc
-    txn/snapshot_opener.cc
+    txn/txn_lock_waiters.cc
+    txn/snapshot_read_opener.cc
     txn/transactions.cc
     txn/txn_context.cc
   HEADERS
-    cluster_directory.h
+    cluster_metadata.h
     cluster_join.h
     cluster_upgrade.h
+    disk_monitor.h
     node.h
     node_impl.h
     peer_table.h
@@ -113,7 +113,7 @@ flotilla_library(node
     api/disk_status.h
     api/environment.h
     api/errors.h
-    api/founding_plan.h
+    api/bootstrap_plan.h
     api/members.h
     api/node_metrics.h
     api/options.h
@@ -127,8 +127,8 @@ flotilla_library(node
     api/transfer_meter.h
     api/upgrade_report.h
     peer/address_codec.h
-    peer/descent.h
-    peer/directory_messages.h
+    peer/copy_history.h
+    peer/metadata_messages.h
     peer/envelope.h
     peer/load_sample.h
     peer/outbox.h
@@ -139,8 +139,8 @@ flotilla_library(node
     peer/shard_order.h
     placement/balancer.h
     placement/cluster_watch.h
-    placement/directory_keeper.h
-    placement/directory_reporter.h
+    placement/metadata_keeper.h
+    placement/metadata_reporter.h
     placement/load_watch.h
     placement/plan_basis.h
     placement/plan_progress.h
@@ -149,32 +149,35 @@ flotilla_library(node
     placement/split_reason.h
     placement/step_end.h
     replica/apply_queue.h
-    replica/backup_readers.h
-    replica/checkpoint_maker.h
-    replica/child_preparation.h
-    replica/load_meter.h
-    replica/log_trimmer.h
-    replica/memtable_budget.h
-    replica/repairs.h
+    replica/leader_maintenance.h
     replica/replica.h
-    replica/replica_context.h
-    replica/replica_host.h
-    replica/replica_membership.h
-    replica/replica_phase.h
-    replica/replica_reopen.h
-    replica/replica_requests.h
-    replica/replica_shared.h
-    replica/replica_start.h
-    replica/round_pacer.h
-    replica/shard_splitter.h
     replica/snapshot_installer.h
-    replica/snapshot_receiver.h
-    replica/snapshot_sender.h
-    replica/write_throttle.h
+    replica/log/backup_readers.h
+    replica/log/log_trimmer.h
+    replica/log/memtable_budget.h
+    replica/members/repairs.h
+    replica/members/replica_membership.h
+    replica/serving/load_meter.h
+    replica/serving/replica_reads.h
+    replica/serving/replica_requests.h
+    replica/serving/replica_writes.h
+    replica/serving/write_throttle.h
+    replica/shared/replica_context.h
+    replica/shared/replica_host.h
+    replica/shared/replica_phase.h
+    replica/shared/replica_shared.h
+    replica/shared/round_pacer.h
+    replica/snapshots/checkpoint_maker.h
+    replica/snapshots/snapshot_receiver.h
+    replica/snapshots/snapshot_sender.h
+    replica/split/child_preparation.h
+    replica/split/shard_splitter.h
+    replica/start/replica_reopen.h
+    replica/start/replica_start.h
     requests/divided_get.h
     requests/forwarder.h
     requests/freshness.h
-    requests/lock_queues.h
+    requests/lease_lock_queues.h
     requests/parked_reads.h
     requests/pending_reads.h
     requests/pending_request.h
@@ -188,11 +191,11 @@ flotilla_library(node
     scrub/scrubber.h
     state/applier.h
     state/child_draft.h
-    state/data_folder.h
+    state/data_dir.h
     state/disk_health.h
     state/disk_probe.h
     state/history_pace.h
-    state/leaving_folders.h
+    state/leaving_dirs.h
     state/reap_pace.h
     state/outage_watch.h
     state/pinned_views.h
@@ -204,6 +207,7 @@ flotilla_library(node
     state/size_meter.h
     state/space_reclaimer.h
     state/space_watch.h
+    state/sweep_pace.h
     transfer/byte_rate.h
     transfer/transfer_slots.h
     txn/coordinator.h
@@ -211,8 +215,8 @@ flotilla_library(node
     txn/footprint.h
     txn/hold_keeper.h
     txn/lock_ages.h
-    txn/lock_waiters.h
-    txn/snapshot_opener.h
+    txn/txn_lock_waiters.h
+    txn/snapshot_read_opener.h
     txn/step_times.h
     txn/transactions.h
     txn/txn_context.h
@@ -227,24 +231,24 @@ flotilla_library(node
 # Works on the folders of stopped nodes; only the command-line tool links it.
 flotilla_library(node_recovery
   SOURCES
-    recovery/folder_survey.cc
+    recovery/dir_survey.cc
     recovery/offline_log.cc
     recovery/offline_recovery.cc
     recovery/open_txns.cc
     recovery/recovery_plan.cc
     recovery/revived_state.cc
-    recovery/stopped_folder.cc
+    recovery/stopped_dir.cc
     recovery/survey.cc
     recovery/survivors.cc
   HEADERS
-    recovery/folder_survey.h
+    recovery/dir_survey.h
     recovery/log_time_bound.h
     recovery/offline_log.h
     recovery/offline_recovery.h
     recovery/open_txns.h
     recovery/recovery_plan.h
     recovery/revived_state.h
-    recovery/stopped_folder.h
+    recovery/stopped_dir.h
     recovery/survey.h
     recovery/survivors.h
   DEPS

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/limit.h"
 #include "base/status_macros.h"
 #include "node/peer/address_codec.h"
 #include "node/state/recovery_marks.h"
@@ -16,16 +17,16 @@ constexpr Duration kAskAroundAfterwards = std::chrono::seconds(1);
 // How old an answer may be that a cluster is formed by.
 constexpr Duration kAnswerCounts = std::chrono::seconds(2);
 // Every message from a peer asks for the version again, and each try blocks the node.
-constexpr Duration kPauseAfterFailedRaise = std::chrono::seconds(1);
-constexpr size_t kHearsayMax = 1000;
+FLOTILLA_LIMIT(Duration, kPauseAfterFailedRaise, 1s, 50ms);
+FLOTILLA_LIMIT(size_t, kHearsayMax, 1000, 8);
 // Time in rounds, of which none passes while the process is stopped. Members ask for one that is
 // gone every 1.25 s at the latest (kAskAroundAfterwards and jitter), and dial it more often: two
 // seconds.
-constexpr uint64_t kRoundsBeforeFoundingAlone = 20;
+constexpr uint64_t kRoundsBeforeBootstrapAlone = 20;
 // Ten seconds: after a restart the members of its own cluster have called it by then.
 constexpr uint64_t kRefusedRoundsMax = 10;
-// A new node has time to appear in the directory. One that is forgotten too early calls again.
-constexpr uint64_t kRoundsBeforeForgetting = 5;
+// A new node has time to appear in the metadata shard. One that is forgotten too early calls again.
+FLOTILLA_LIMIT(uint64_t, kRoundsBeforeForgetting, 5, 1);
 
 const NodeAddress* Find(const std::vector<NodeAddress>& addresses, NodeId node) {
   const auto it = std::find_if(addresses.begin(), addresses.end(),
@@ -56,7 +57,7 @@ absl::Status TooOld(NodeId node, uint32_t supported, uint32_t version) {
 }
 
 // The node serves on, because a refusal would let one edit of a shared file stop all nodes.
-void WarnOfFixedSettings(const FoundingPlan& own, const FoundingPlan& fixed, Logger& logger) {
+void WarnOfFixedSettings(const BootstrapPlan& own, const BootstrapPlan& fixed, Logger& logger) {
   const auto compare = [&](const char* setting, uint64_t value, uint64_t cluster_value,
                            const char* effect) {
     if (value == cluster_value) return;
@@ -83,11 +84,11 @@ void WarnOfFixedSettings(const FoundingPlan& own, const FoundingPlan& fixed, Log
 
 }  // namespace
 
-ClusterJoin::ClusterJoin(Hello hello, DataFolder& folder, Clock& clock, Executor& executor,
+ClusterJoin::ClusterJoin(Hello hello, DataDir& dir, Clock& clock, Executor& executor,
                          PeerTransport& transport, Logger& logger, Random random,
                          Listener& listener)
     : hello_(std::move(hello)),
-      folder_(folder),
+      dir_(dir),
       clock_(clock),
       executor_(executor),
       transport_(transport),
@@ -98,10 +99,10 @@ ClusterJoin::ClusterJoin(Hello hello, DataFolder& folder, Clock& clock, Executor
 ClusterJoin::~ClusterJoin() { executor_.Cancel(timer_); }
 
 void ClusterJoin::Start() {
-  if (joined()) WarnOfFixedSettings(hello_.plan, folder_.identity().plan, logger_);
+  if (joined()) WarnOfFixedSettings(hello_.plan, dir_.identity().plan, logger_);
   executor_.Post(lifetime_.Guard([this] {
-    for (const NodeAddress& founder : folder_.identity().founders) {
-      if (founder.node != hello_.self.node) peers_.emplace(founder.node, founder);
+    for (const NodeAddress& initial_node : dir_.identity().initial_members) {
+      if (initial_node.node != hello_.self.node) peers_.emplace(initial_node.node, initial_node);
     }
     for (const auto& [node, address] : peers_) listener_.OnPeerAddress(address);
     if (joined()) listener_.OnJoined();
@@ -111,7 +112,7 @@ void ClusterJoin::Start() {
 
 std::string ClusterJoin::Describe() const {
   const bool is_refused = !was_accepted_ && !last_refusal_.empty();
-  if (joined() && !is_refused) return "member of cluster " + ToString(folder_.identity().cluster);
+  if (joined() && !is_refused) return "member of cluster " + ToString(dir_.identity().cluster);
   // Each round renews a refusal whose cause is still there.
   const bool is_current = joined() || failed_ || clock_.Now() - refused_at_ <= kAnswerCounts;
   if (!last_refusal_.empty() && is_current) return last_refusal_;
@@ -141,10 +142,10 @@ std::string ClusterJoin::DescribeMissingAnswers() const {
 
 Hello ClusterJoin::LocalHello() const {
   Hello hello = hello_;
-  hello.protocol_oldest = folder_.identity().cluster_version;
-  hello.cluster = folder_.identity().cluster;
-  hello.founders = folder_.identity().founders;
-  if (joined()) hello.plan = folder_.identity().plan;
+  hello.protocol_oldest = dir_.identity().cluster_version;
+  hello.cluster = dir_.identity().cluster;
+  hello.initial_members = dir_.identity().initial_members;
+  if (joined()) hello.plan = dir_.identity().plan;
   for (const auto& [node, peer] : peers_) hello.others.push_back(peer.peer_address);
   return hello;
 }
@@ -163,9 +164,12 @@ void ClusterJoin::AskAround() {
   const std::set<std::string> addresses = TakeAddressesToAsk(listed);
   const std::string hello = addresses.empty() ? "" : EncodeHello(LocalHello());
   for (const std::string& address : addresses) {
+    // Each request costs both nodes a TLS handshake, so asking a slow peer again slows it further.
+    if (!joined() && !awaited_.insert(address).second) continue;
     transport_.Exchange(
         address, hello,
         lifetime_.Guard([this, request, address](absl::StatusOr<std::string> reply) {
+          awaited_.erase(address);
           OnReply(request, address, std::move(reply));
         }));
   }
@@ -177,8 +181,9 @@ void ClusterJoin::AskAround() {
       executor_.PostAt(clock_.Now() + pause + jitter, lifetime_.Guard([this] { AskAround(); }));
 }
 
-// The directory drops a node once it has been removed and stopped. This node's copy may be old, and
-// omits the members of the directory's own group, so a peer in a local group stays in any case.
+// The metadata shard drops a node once it has been removed and stopped. This node's copy may be
+// old, and omits the members of the metadata shard's own group, so a peer in a local group stays in
+// any case.
 void ClusterJoin::ForgetRemovedPeers(const std::map<NodeId, std::string>& listed) {
   std::map<NodeId, uint64_t> before = std::exchange(unlisted_rounds_, {});
   if (listed.empty()) return;
@@ -244,7 +249,7 @@ void ClusterJoin::OnReply(const HelloRequest& request, const std::string& addres
     NoteRefusal(address + ": " + std::string(StdView(hello.status().message())));
     return;
   }
-  if (IsRecoveredFrom(hello->cluster, folder_.identity().cluster)) {
+  if (IsRecoveredFrom(hello->cluster, dir_.identity().cluster)) {
     return OnRecoveredPeer(*hello, address);
   }
   Learn(*hello, address);
@@ -256,7 +261,7 @@ void ClusterJoin::OnReply(const HelloRequest& request, const std::string& addres
 
 // One stranger in the join list is a mistake of its own, and so is one at the address of a peer
 // that has left. When all others that are listed refuse a node, and nobody of its cluster takes it,
-// it is on the wrong folder, or in the wrong place.
+// it is on the wrong directory, or in the wrong place.
 void ClusterJoin::JudgeRefusals() {
   const bool is_connected = std::ranges::any_of(
       peers_, [&](const auto& peer) { return listener_.IsConnected(peer.first); });
@@ -276,7 +281,7 @@ void ClusterJoin::JudgeRefusals() {
   Fail(
       absl::FailedPreconditionError("every node in --join refuses this node, whose "
                                     "data directory belongs to cluster " +
-                                    ToString(folder_.identity().cluster) + "; " + last_refusal_));
+                                    ToString(dir_.identity().cluster) + "; " + last_refusal_));
 }
 
 // False when none is listed but this node.
@@ -293,13 +298,13 @@ bool ClusterJoin::IsCurrentAddress(NodeId node, const std::string& address) cons
   const auto known = peers_.find(node);
   const bool is_known_there = known != peers_.end() && known->second.peer_address == address;
   if (!is_known_there && listener_.IsConnected(node)) return false;
-  // The directory knows better than `peers_`, which begins with the founding addresses.
+  // The metadata shard knows better than `peers_`, which begins with the bootstrap addresses.
   if (const std::map<NodeId, std::string> listed = listener_.ListedAddresses(); !listed.empty()) {
     const auto entry = listed.find(node);
     return entry != listed.end() && entry->second == address;
   }
-  // A lost node that has restarted may never hear from the directory, while its shards serve. It
-  // knows nodes that came or moved after the founding only by its join list.
+  // A lost node that has restarted may never hear from the metadata shard, while its shards serve.
+  // It knows nodes that came or moved after the bootstrap only by its join list.
   if (is_known_there) return true;
   return std::ranges::count(hello_.join, address) > 0 &&
          std::ranges::none_of(
@@ -339,9 +344,9 @@ absl::Status ClusterJoin::CheckIsOnlyProcess(const Hello& peer, const std::strin
 
 absl::StatusOr<Hello> ClusterJoin::OnExchange(const Hello& peer) {
   // Across a recovery the hellos still travel, so that the node that was left behind learns of it.
-  const ClusterId ours = folder_.identity().cluster;
+  const ClusterId ours = dir_.identity().cluster;
   if (IsRecoveredFrom(peer.cluster, ours)) {
-    // Any recovered copy calls the nodes that its folder names, so a call proves nothing.
+    // Any recovered copy calls the nodes that its directory names, so a call proves nothing.
     NoteRefusal(MayBeLeftBehind(peer));
     return LocalHello();
   }
@@ -357,12 +362,12 @@ absl::StatusOr<Hello> ClusterJoin::OnExchange(const Hello& peer) {
 }
 
 absl::Status ClusterJoin::CheckPeer(const Hello& peer) const {
-  const uint32_t version = folder_.identity().cluster_version;
+  const uint32_t version = dir_.identity().cluster_version;
   if (peer.protocol_oldest > hello_.protocol_newest) {
     return TooOld(hello_.self.node, hello_.protocol_newest, peer.protocol_oldest);
   }
   if (peer.protocol_newest < version) return TooOld(peer.self.node, peer.protocol_newest, version);
-  const ClusterId ours = folder_.identity().cluster;
+  const ClusterId ours = dir_.identity().cluster;
   if (IsRecoveredFrom(ours, peer.cluster)) {
     return absl::FailedPreconditionError("node " + ToString(peer.self.node) +
                                          " is back, but the cluster was recovered without it");
@@ -374,8 +379,8 @@ absl::Status ClusterJoin::CheckPeer(const Hello& peer) const {
   if (peer.self.node == hello_.self.node && peer.self.incarnation != hello_.self.incarnation) {
     return absl::FailedPreconditionError("two nodes use the id " + ToString(peer.self.node));
   }
-  const NodeAddress* founder = Find(folder_.identity().founders, peer.self.node);
-  if (founder != nullptr && founder->incarnation != peer.self.incarnation) {
+  const NodeAddress* initial_node = Find(dir_.identity().initial_members, peer.self.node);
+  if (initial_node != nullptr && initial_node->incarnation != peer.self.incarnation) {
     return absl::FailedPreconditionError(
         "node " + ToString(peer.self.node) +
         " bootstrapped this cluster with a different data directory: mount that disk or correct "
@@ -421,16 +426,16 @@ void ClusterJoin::Learn(const Hello& peer, const std::string& called) {
 }
 
 absl::Status ClusterJoin::RaiseVersion(uint32_t version) {
-  if (version <= folder_.identity().cluster_version) return absl::OkStatus();
+  if (version <= dir_.identity().cluster_version) return absl::OkStatus();
   if (version > hello_.protocol_newest) {
     return TooOld(hello_.self.node, hello_.protocol_newest, version);
   }
   if (!joined() || clock_.Now() < next_raise_) {
     return absl::UnavailableError("this node cannot store the cluster version now");
   }
-  Identity identity = folder_.identity();
+  Identity identity = dir_.identity();
   identity.cluster_version = version;
-  if (const absl::Status saved = folder_.SaveIdentity(std::move(identity)); !saved.ok()) {
+  if (const absl::Status saved = dir_.SaveIdentity(std::move(identity)); !saved.ok()) {
     next_raise_ = clock_.Now() + kPauseAfterFailedRaise;
     logger_.Error("cluster_version_not_stored",
                   {{"version", uint64_t{version}}, {"error", StdView(saved.message())}});
@@ -442,7 +447,7 @@ absl::Status ClusterJoin::RaiseVersion(uint32_t version) {
 }
 
 void ClusterJoin::Adopt(const Hello& peer) {
-  const NodeAddress* self = Find(peer.founders, hello_.self.node);
+  const NodeAddress* self = Find(peer.initial_members, hello_.self.node);
   if (self != nullptr && self->incarnation != hello_.self.incarnation) {
     // Its votes and its log are gone: as this member it could break promises (etcd#10254, #13509).
     Fail(absl::FailedPreconditionError(
@@ -451,19 +456,19 @@ void ClusterJoin::Adopt(const Hello& peer) {
         "correct --data-dir. If the disk is lost, add a node under a new node id"));
     return;
   }
-  Save(peer.cluster, peer.founders, peer.plan, peer.protocol_oldest);
+  Save(peer.cluster, peer.initial_members, peer.plan, peer.protocol_oldest);
 }
 
-bool ClusterJoin::AllListedAreEmpty(std::map<NodeId, NodeAddress>& founders) {
-  founders.emplace(hello_.self.node, hello_.self);
+bool ClusterJoin::AllListedAreEmpty(std::map<NodeId, NodeAddress>& initial_nodes) {
+  initial_nodes.emplace(hello_.self.node, hello_.self);
   for (const std::string& address : hello_.join) {
     if (address == hello_.self.peer_address) continue;
     const auto answer = answers_.find(address);
     if (answer == answers_.end()) return false;
     const Hello& peer = answer->second.hello;
     if (!peer.cluster.is_none()) return false;
-    const auto [it, added] = founders.emplace(peer.self.node, peer.self);
-    // The same node under two addresses is one founder; two nodes under one id are none.
+    const auto [it, added] = initial_nodes.emplace(peer.self.node, peer.self);
+    // The same node under two addresses is one initial node; two nodes under one id are none.
     if (!added && it->second.incarnation != peer.self.incarnation) return false;
     const bool same_plan = peer.initial_nodes == hello_.initial_nodes && peer.plan == hello_.plan &&
                            peer.join == hello_.join;
@@ -481,26 +486,26 @@ bool ClusterJoin::AllListedAreEmpty(std::map<NodeId, NodeAddress>& founders) {
 
 void ClusterJoin::MaybeForm() {
   if (joined() || failed_) return;
-  std::map<NodeId, NodeAddress> founders;
-  if (!AllListedAreEmpty(founders)) return;
-  if (founders.size() != hello_.initial_nodes) {
-    NoteRefusal("--join names " + std::to_string(founders.size()) +
+  std::map<NodeId, NodeAddress> initial_nodes;
+  if (!AllListedAreEmpty(initial_nodes)) return;
+  if (initial_nodes.size() != hello_.initial_nodes) {
+    NoteRefusal("--join names " + std::to_string(initial_nodes.size()) +
                 " nodes, but --initial-nodes is " + std::to_string(hello_.initial_nodes));
     return;
   }
-  if (founders.begin()->first != hello_.self.node) return;
-  if (founders.size() == 1 && round_ <= kRoundsBeforeFoundingAlone) {
+  if (initial_nodes.begin()->first != hello_.self.node) return;
+  if (initial_nodes.size() == 1 && round_ <= kRoundsBeforeBootstrapAlone) {
     last_refusal_ = "listening for members of an earlier cluster before bootstrapping a new one";
     refused_at_ = clock_.Now();
     return;
   }
   std::vector<NodeAddress> members;
-  for (const auto& [node, address] : founders) members.push_back(address);
+  for (const auto& [node, address] : initial_nodes) members.push_back(address);
   logger_.Info("cluster_formed", {{"founders", members.size()}});
   Save(ClusterId(random_.Next() | 1), std::move(members), hello_.plan, VersionOfAllListed());
 }
 
-// A new cluster begins at the newest version that all its founders support.
+// A new cluster begins at the newest version that all its initial nodes support.
 uint32_t ClusterJoin::VersionOfAllListed() const {
   uint32_t version = hello_.protocol_newest;
   for (const auto& [address, answer] : answers_) {
@@ -510,31 +515,31 @@ uint32_t ClusterJoin::VersionOfAllListed() const {
   return version;
 }
 
-void ClusterJoin::Save(ClusterId cluster, std::vector<NodeAddress> founders,
-                       const FoundingPlan& plan, uint32_t version) {
-  Identity identity = folder_.identity();
+void ClusterJoin::Save(ClusterId cluster, std::vector<NodeAddress> initial_nodes,
+                       const BootstrapPlan& plan, uint32_t version) {
+  Identity identity = dir_.identity();
   identity.cluster = cluster;
-  identity.founders = std::move(founders);
+  identity.initial_members = std::move(initial_nodes);
   identity.plan = plan;
   identity.cluster_version = std::max(identity.cluster_version, version);
-  if (const absl::Status status = folder_.SaveIdentity(std::move(identity)); !status.ok()) {
+  if (const absl::Status status = dir_.SaveIdentity(std::move(identity)); !status.ok()) {
     Fail(Annotate(status, "cannot write IDENTITY"));
     return;
   }
   logger_.Info("cluster_joined", {{"cluster", cluster}});
-  WarnOfFixedSettings(hello_.plan, folder_.identity().plan, logger_);
-  listener_.OnClusterVersion(folder_.identity().cluster_version);
+  WarnOfFixedSettings(hello_.plan, dir_.identity().plan, logger_);
+  listener_.OnClusterVersion(dir_.identity().cluster_version);
   last_refusal_.clear();
-  for (const NodeAddress& founder : folder_.identity().founders) {
-    if (founder.node == hello_.self.node || peers_.contains(founder.node)) continue;
-    peers_[founder.node] = founder;
-    listener_.OnPeerAddress(founder);
+  for (const NodeAddress& initial_node : dir_.identity().initial_members) {
+    if (initial_node.node == hello_.self.node || peers_.contains(initial_node.node)) continue;
+    peers_[initial_node.node] = initial_node;
+    listener_.OnPeerAddress(initial_node);
   }
   executor_.Post(lifetime_.Guard([this] { listener_.OnJoined(); }));
 }
 
 void ClusterJoin::NoteRefusal(std::string why) {
-  constexpr size_t kLoggedMax = 100;
+  FLOTILLA_LIMIT(size_t, kLoggedMax, 100, 1);
   if (logged_refusals_.size() < kLoggedMax && logged_refusals_.insert(why).second) {
     logger_.Warning("join_refused", {{"why", why}});
   }

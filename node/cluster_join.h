@@ -4,13 +4,14 @@
 //
 // A cluster is formed once: by the listed node with the lowest id, after *every* listed address has
 // answered "empty" with the same list, all within seconds. Everybody else adopts what it hears. Who
-// the founders are is durable before any of them can vote.
+// the initial nodes are is durable before any of them can vote.
 //
-// A node that lists only itself has nobody to ask whether its folder is new or its disk was lost.
-// So it listens for two seconds first: a cluster that has grown out of it calls it more often.
+// A node that lists only itself has nobody to ask whether its directory is new or its disk was
+// lost. So it listens for two seconds first: a cluster that has grown out of it calls it more
+// often.
 //
-// A copy of a data folder, recovered or not, says the same about itself as the original would. So a
-// node judges such a claim by who answers at the address that it knows (decision 32).
+// A copy of a data directory, recovered or not, says the same about itself as the original would.
+// So a node judges such a claim by who answers at the address that it knows (decision 32).
 #ifndef FLOTILLA_NODE_CLUSTER_JOIN_H_
 #define FLOTILLA_NODE_CLUSTER_JOIN_H_
 
@@ -29,7 +30,7 @@
 #include "base/logger.h"
 #include "base/random.h"
 #include "node/api/peer_transport.h"
-#include "node/state/data_folder.h"
+#include "node/state/data_dir.h"
 
 namespace flotilla::node {
 
@@ -38,7 +39,8 @@ class ClusterJoin {
   class Listener {
    public:
     virtual ~Listener() = default;
-    // The node belongs to a cluster, and the folder says so durably. Called once, later than Start.
+    // The node belongs to a cluster, and the directory says so durably. Called once, later than
+    // Start.
     virtual void OnJoined() = 0;
     // Where a peer is, as it said itself; again whenever that changes.
     virtual void OnPeerAddress(const NodeAddress& peer) = 0;
@@ -47,26 +49,27 @@ class ClusterJoin {
     virtual bool IsConnected(NodeId peer) const = 0;
     // Whether a replica on this node has the peer in its group.
     virtual bool SharesShardWith(NodeId peer) const = 0;
-    // Where nodes of the cluster are, as the directory says; empty until it has been heard.
+    // Where nodes of the cluster are, as the metadata shard says; empty until it has been heard.
     virtual std::map<NodeId, std::string> ListedAddresses() const = 0;
-    // By which disk the directory knows the node; none when it does not, as far as is known here.
+    // By which disk the metadata shard knows the node; none when it does not, as far as is known
+    // here.
     virtual Incarnation ListedIncarnation(NodeId node) const = 0;
-    // This node can never join: its disk was wiped, it is another cluster's, or the folder cannot
-    // be written.
+    // This node can never join: its disk was wiped, it is another cluster's, or the directory
+    // cannot be written.
     virtual void OnJoinFailed(absl::Status status) = 0;
-    // The folder holds this cluster version durably. Called at once when it may have changed.
+    // The directory holds this cluster version durably. Called at once when it may have changed.
     virtual void OnClusterVersion(uint32_t version) = 0;
   };
 
-  // `hello` says what to tell peers; its cluster, version and founders are filled in here.
-  ClusterJoin(Hello hello, DataFolder& folder, Clock& clock, Executor& executor,
-              PeerTransport& transport, Logger& logger, Random random, Listener& listener);
+  // `hello` says what to tell peers; its cluster, version and initial nodes are filled in here.
+  ClusterJoin(Hello hello, DataDir& dir, Clock& clock, Executor& executor, PeerTransport& transport,
+              Logger& logger, Random random, Listener& listener);
   ~ClusterJoin();
 
   // Begins to ask around, and goes on for life: peers that are not connected may have moved.
   void Start();
 
-  bool joined() const { return !folder_.identity().cluster.is_none(); }
+  bool joined() const { return !dir_.identity().cluster.is_none(); }
   // What it waits for, in words, for an operator.
   std::string Describe() const;
 
@@ -100,16 +103,16 @@ class ClusterJoin {
   void Learn(const Hello& peer, const std::string& called);
   void Adopt(const Hello& peer);
   void MaybeForm();
-  bool AllListedAreEmpty(std::map<NodeId, NodeAddress>& founders);
+  bool AllListedAreEmpty(std::map<NodeId, NodeAddress>& initial_nodes);
   uint32_t VersionOfAllListed() const;
-  void Save(ClusterId cluster, std::vector<NodeAddress> founders, const FoundingPlan& plan,
+  void Save(ClusterId cluster, std::vector<NodeAddress> initial_nodes, const BootstrapPlan& plan,
             uint32_t version);
   // What keeps this node from joining: to be described, and logged once.
   void NoteRefusal(std::string why);
   void Fail(absl::Status status);
 
   const Hello hello_;
-  DataFolder& folder_;
+  DataDir& dir_;
   Clock& clock_;
   Executor& executor_;
   PeerTransport& transport_;
@@ -125,6 +128,8 @@ class ClusterJoin {
     MonoTime asked_at;
   };
   std::map<std::string, HelloReply> answers_;
+  // The addresses whose reply this node awaits, while it has no cluster.
+  std::set<std::string> awaited_;
   // Why the listed addresses have not answered, while this node has no cluster.
   std::map<std::string, std::string> failures_;
   std::set<std::string> refusals_;  // who refused in this round
@@ -136,7 +141,7 @@ class ClusterJoin {
   bool is_duplicate_ = false;
   uint64_t duplicate_rounds_ = 0;
   std::map<NodeId, NodeAddress> peers_;
-  // For how many rounds in a row a peer has been silent, and unknown to the directory.
+  // For how many rounds in a row a peer has been silent, and unknown to the metadata shard.
   std::map<NodeId, uint64_t> unlisted_rounds_;
   // The addresses in the join list at which a removed peer was.
   std::set<std::string> vacated_;

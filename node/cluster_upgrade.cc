@@ -4,6 +4,7 @@
 #include <string>
 
 #include "base/check.h"
+#include "base/limit.h"
 #include "base/status_macros.h"
 #include "node/api/members.h"
 #include "node/peer/address_codec.h"
@@ -13,13 +14,13 @@ namespace flotilla::node {
 namespace {
 
 // A round opens a connection to every member.
-constexpr int kRoundsMax = 4;
+FLOTILLA_LIMIT(int, kRoundsMax, 4, 1);
 
 std::string PeerAddressOf(NodeId node, const NodeStatus& status) {
   for (const NodeAddress& peer : status.peers) {
     if (peer.node == node) return peer.peer_address;
   }
-  for (const sharding::NodeRecord& record : status.directory.nodes) {
+  for (const sharding::NodeRecord& record : status.metadata.nodes) {
     if (record.node == node) return record.peer_address;
   }
   return "";

@@ -28,9 +28,9 @@ class BackupSource;
 
 class Node : public PeerEvents {
  public:
-  // Locks and reads the data folder, which blocks. The node then forms or joins its cluster and
-  // begins to serve. An error leaves the folder unchanged: kFailedPrecondition (the folder is in
-  // use, or is another node's), kUnimplemented (a newer format), kDataLoss, or an error of the
+  // Locks and reads the data directory, which blocks. The node then forms or joins its cluster and
+  // begins to serve. An error leaves the directory unchanged: kFailedPrecondition (the directory is
+  // in use, or is another node's), kUnimplemented (a newer format), kDataLoss, or an error of the
   // disk.
   static absl::StatusOr<std::unique_ptr<Node>> Start(NodeOptions options, NodeEnvironment env);
   // Drops all state in memory at once, as a crash would. Call Stop first for a graceful shutdown.
@@ -52,17 +52,17 @@ class Node : public PeerEvents {
   // so. An `after` of none stands for the commit index. Only the shard's leader accepts the call.
   virtual absl::StatusOr<ScrubProgress> Scrub(ShardId shard, LogIndex after) = 0;
 
-  // Splits a shard without recording an operation in the directory; see kv::SplitShard. The caller
-  // chooses an unused id for the child, and only the shard's leader accepts the call. `done` runs
-  // once the split is applied here, or with an error. After kFailedPrecondition, kInvalidArgument
-  // or kUnavailable the shard is unchanged; after kAborted the outcome is unknown.
+  // Splits a shard without recording an operation in the metadata shard; see kv::SplitShard. The
+  // caller chooses an unused id for the child, and only the shard's leader accepts the call. `done`
+  // runs once the split is applied here, or with an error. After kFailedPrecondition,
+  // kInvalidArgument or kUnavailable the shard is unchanged; after kAborted the outcome is unknown.
   virtual void SplitShard(ShardId shard, const kv::SplitShard& split,
                           absl::AnyInvocable<void(absl::Status)> done) = 0;
 
   // Use the result at once, and do not keep it. kNotFound: this node has no replica of the shard.
   virtual absl::StatusOr<BackupSource*> BackupSourceOf(ShardId shard) = 0;
 
-  // Only the directory's leader accepts the next six calls. Another node answers
+  // Only the metadata leader accepts the next six calls. Another node answers
   // kFailedPrecondition and names the leader.
 
   // Sets whether a node serves, is drained, or is drained and then leaves. `done` runs once the

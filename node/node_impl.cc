@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/limit.h"
 #include "base/status_macros.h"
 #include "kv/cluster_version.h"
 #include "node/api/errors.h"
@@ -15,19 +16,19 @@ namespace flotilla::node {
 namespace {
 
 // The node checks the free space and the log's budget this often.
-constexpr uint64_t kTicksBetweenDiskChecks = 10;
-constexpr uint64_t kTicksBetweenLogChecks = 5;
-constexpr uint64_t kTicksBetweenSavings = 40;
+FLOTILLA_LIMIT(uint64_t, kTicksBetweenDiskChecks, 10, 1);
+FLOTILLA_LIMIT(uint64_t, kTicksBetweenLogChecks, 5, 1);
+FLOTILLA_LIMIT(uint64_t, kTicksBetweenSavings, 40, 4);
 // The node retries failed foundings (a full disk) this often, and asks leaders to replace its
 // failed replicas.
-constexpr uint64_t kTicksBetweenFoundings = 20;
-constexpr Duration kStopPoll = std::chrono::milliseconds(5);
+FLOTILLA_LIMIT(uint64_t, kTicksBetweenFoundings, 20, 2);
+FLOTILLA_LIMIT(Duration, kStopPoll, 5ms, 1ms);
 
-Hello HelloOf(const NodeOptions& options, const DataFolder& folder) {
+Hello HelloOf(const NodeOptions& options, const DataDir& dir) {
   Hello hello;
   hello.protocol_newest = options.supported_version;
   hello.self = {.node = options.node,
-                .incarnation = folder.identity().incarnation,
+                .incarnation = dir.identity().incarnation,
                 .peer_address = options.advertise_peer,
                 .client_address = options.advertise_client};
   hello.initial_nodes = options.initial_nodes;
@@ -46,9 +47,9 @@ kv::Limits LimitsIn(const sharding::ClusterSettings& settings) {
           .max_command_bytes = settings.max_command_bytes};
 }
 
-kv::RaiseLimits RaisedAbove(const kv::Limits& founding, const kv::Limits& now) {
+kv::RaiseLimits RaisedAbove(const kv::Limits& bootstrap, const kv::Limits& now) {
   const auto raised = [&](size_t kv::Limits::*limit) {
-    return now.*limit > founding.*limit ? now.*limit : 0;
+    return now.*limit > bootstrap.*limit ? now.*limit : 0;
   };
   return {.max_key_bytes = raised(&kv::Limits::max_key_bytes),
           .max_value_bytes = raised(&kv::Limits::max_value_bytes),
@@ -67,41 +68,6 @@ std::vector<NodeId> NodesInGroupsOf(const std::vector<std::shared_ptr<Replica>>&
     }
   }
   return nodes;
-}
-
-void LogDiskCondition(const DiskStatus& disk, Logger& logger) {
-  constexpr Duration kUnit = std::chrono::milliseconds(1);
-  if (disk.condition == DiskCondition::kHung) {
-    logger.Error("disk_hung");
-  } else if (disk.condition == DiskCondition::kSlow) {
-    logger.Warning("disk_slow", {{"sync_ms", disk.sync_time / kUnit},
-                                 {"peer_sync_ms", disk.peer_sync_time / kUnit}});
-  } else {
-    logger.Info("disk_responsive");
-  }
-}
-
-void UpdateDiskHealth(DiskHealth& health, DiskTiming timing, const ReplicaContext& context) {
-  const MonoTime now = context.env.clock.Now();
-  // The log may be on a device of its own.
-  timing.waiting = std::max(timing.waiting, now - context.log.Status().writing_since.value_or(now));
-  const DiskCondition before = health.status().condition;
-  health.Tick(now, context.options.tick, timing);
-  if (health.status().condition != before) LogDiskCondition(health.status(), context.env.logger);
-}
-
-void MoveWorkOffStalledDisk(const DiskHealth& health,
-                            const std::vector<std::shared_ptr<Replica>>& replicas,
-                            const ShardLocator& locator) {
-  if (!health.is_stalled()) return;
-  // Disks that all take seconds for a sync would pass the leaderships round for ever.
-  const bool are_peers_faster = health.status().peer_sync_time < std::chrono::seconds(1);
-  for (const std::shared_ptr<Replica>& replica : replicas) {
-    // Raft notices a hung disk only in a shard that writes.
-    if (health.is_hung() && are_peers_faster) replica->membership().GiveUpLeadership();
-    // The retries of these requests go to other nodes.
-    if (locator.Bypasses(*replica)) replica->requests().FailAll(NoLeader());
-  }
 }
 
 absl::Status NoReplicaOf(ShardId shard) {
@@ -132,51 +98,45 @@ NodeImpl::NodeImpl(NodeOptions options, NodeEnvironment env)
 NodeImpl::~NodeImpl() { env_.executor.Cancel(tick_timer_); }
 
 absl::Status NodeImpl::Open() {
-  FLOTILLA_ASSIGN_OR_RETURN(
-      folder_, DataFolder::Open(env_.disk, options_.data_folder, options_.node, random_,
-                                options_.supported_version));
-  FLOTILLA_RETURN_IF_ERROR(CheckNoRecoveryIsPending(env_.disk, options_.data_folder));
-  FLOTILLA_RETURN_IF_ERROR(folder_->CheckLogIsThere());
-  options_.log.folder = folder_->LogPath();
+  FLOTILLA_ASSIGN_OR_RETURN(dir_, DataDir::Open(env_.disk, options_.data_dir, options_.node,
+                                                random_, options_.supported_version));
+  FLOTILLA_RETURN_IF_ERROR(CheckNoRecoveryIsPending(env_.disk, options_.data_dir));
+  FLOTILLA_RETURN_IF_ERROR(dir_->CheckLogIsThere());
+  options_.log.dir = dir_->LogPath();
   options_.log.node = options_.node;
-  options_.log.incarnation = folder_->identity().incarnation;
-  options_.log.census = folder_->identity().cluster_version >= kv::kVersionWithCensus;
+  options_.log.incarnation = dir_->identity().incarnation;
+  options_.log.index_record = dir_->identity().cluster_version >= kv::kVersionWithIndexRecord;
   storage::Recovery recovery;
   FLOTILLA_ASSIGN_OR_RETURN(
       log_, storage::Log::Open(
                 options_.log, env_.disk, env_.clock, env_.executor, env_.sequences, random_.Split(),
                 env_.logger, [this](absl::Status status) { Fatal(std::move(status)); }, &recovery));
   if (recovery.groups.empty() && recovery.tombstones.empty()) {
-    FLOTILLA_RETURN_IF_ERROR(folder_->CheckEmptyLogIsNew());
+    FLOTILLA_RETURN_IF_ERROR(dir_->CheckEmptyLogIsNew());
   }
   Generation newest;
   for (const storage::RecoveredGroup& group : recovery.groups) {
     newest = std::max(newest, group.generation);
   }
   cleanup_ = env_.sequences.NewSequence(SequenceSource::Use::kBulk, env_.executor);
-  // The check of the free space has its own sequence, because bulk work may take minutes.
-  disk_check_ = env_.sequences.NewSequence(SequenceSource::Use::kRead, env_.executor);
   preview_ = env_.sequences.NewSequence(SequenceSource::Use::kRead, env_.executor);
-  disk_probe_ = std::make_unique<DiskProbe>(env_.disk, options_.data_folder, env_.clock,
-                                            env_.sequences, env_.executor);
   retired_ = std::make_unique<RetiredStates>(env_.disk, env_.sequences, env_.executor);
   reclaimer_ = std::make_unique<SpaceReclaimer>(env_.clock, env_.sequences, env_.executor);
   context_ = std::make_unique<ReplicaContext>(MakeContext(newest.next()));
   state_.peer_clocks = PeerClocks(options_.node, env_.seed);
   metrics_.supported_version.Set(options_.supported_version);
-  OnClusterVersion(folder_->identity().cluster_version);
+  OnClusterVersion(dir_->identity().cluster_version);
   MakeParts();
-  OnDiskChecked(env_.disk.FreeBytes(options_.data_folder));
+  disk_ = std::make_unique<DiskMonitor>(*context_, state_, *replicas_, *locator_);
   replicas_->Open(recovery);
-  saved_views_ = std::make_unique<SavedViews>(options_.data_folder, env_, *retired_, *preview_);
+  saved_views_ = std::make_unique<SavedViews>(options_.data_dir, env_, *retired_, *preview_);
   for (const SavedViews::View& view : saved_views_->Load()) {
     Replica* const replica = replicas_->Find(view->pinned_as->as_of.descriptor.shard);
     if (replica != nullptr) replica->views().Pin(view, env_.clock.Now());
   }
 
-  join_ = std::make_unique<ClusterJoin>(HelloOf(options_, *folder_), *folder_, env_.clock,
-                                        env_.executor, env_.transport, env_.logger, random_.Split(),
-                                        *this);
+  join_ = std::make_unique<ClusterJoin>(HelloOf(options_, *dir_), *dir_, env_.clock, env_.executor,
+                                        env_.transport, env_.logger, random_.Split(), *this);
   upgrade_ = std::make_unique<ClusterUpgrade>(*join_, env_.transport, [this] { return Status(); });
   router_ = std::make_unique<RequestRouter>(*context_, *locator_, *join_, budget_);
   // After a restart its replicas take part at once; peers are found meanwhile.
@@ -193,7 +153,7 @@ ReplicaContext NodeImpl::MakeContext(Generation next_generation) {
           .node = state_,
           .pacing = pacing_,
           .metrics = metrics_,
-          .folder = *folder_,
+          .dir = *dir_,
           .log = *log_,
           .retired = *retired_,
           .reclaimer = *reclaimer_,
@@ -205,17 +165,17 @@ ReplicaContext NodeImpl::MakeContext(Generation next_generation) {
 }
 
 void NodeImpl::MakeParts() {
-  reporter_ = std::make_unique<DirectoryReporter>(
+  reporter_ = std::make_unique<MetadataReporter>(
       options_.node, env_.clock, env_.logger,
-      [this](NodeId to, const DirectoryReport& report) { directory_->SendReport(to, report); });
-  peers_ = std::make_unique<PeerTable>(HelloOf(options_, *folder_).self, *reporter_);
+      [this](NodeId to, const MetadataReport& report) { metadata_->SendReport(to, report); });
+  peers_ = std::make_unique<PeerTable>(HelloOf(options_, *dir_).self, *reporter_);
   ReplicaTable::Port port{
       .fatal = std::bind_front(&NodeImpl::Fatal, this),
       .elsewhere = [this](ShardId shard) { return locator_->Elsewhere({.shard = shard}, ""); }};
   replicas_ =
       std::make_unique<ReplicaTable>(*context_, *peers_, random_, *cleanup_, std::move(port));
-  directory_ =
-      std::make_unique<ClusterDirectory>(*context_, *replicas_, *peers_, *reporter_, *preview_);
+  metadata_ =
+      std::make_unique<ClusterMetadata>(*context_, *replicas_, *peers_, *reporter_, *preview_);
   locator_ = std::make_unique<ShardLocator>(*context_, *replicas_, *peers_, *reporter_);
 }
 
@@ -270,10 +230,7 @@ void NodeImpl::Tick() {
   replicas.reserve(state_.replicas);
   for (const auto& [shard, replica] : replicas_->running()) replicas.push_back(replica);
   for (const std::shared_ptr<Replica>& replica : replicas) replica->Tick();
-  if (state_.phase == NodePhase::kServing) {
-    UpdateDiskHealth(state_.disk_health, disk_probe_->Tick(), *context_);
-    MoveWorkOffStalledDisk(state_.disk_health, replicas, *locator_);
-  }
+  if (state_.phase == NodePhase::kServing) disk_->CheckHealth(replicas);
   shard_peers_ = NodesInGroupsOf(replicas);
   // A leader consults only the clocks of its own group.
   for (const NodeId peer : shard_peers_) {
@@ -284,12 +241,12 @@ void NodeImpl::Tick() {
   for (const auto& [peer, record] : reporter_->nodes()) transport_.Seek(peer);
   saved_views_->RemoveUnused();
   retired_->Tick();
-  directory_->Tick();
+  metadata_->Tick();
   AdoptSettings();
   replicas_->ReopenFailed();
   replicas_->KeepMemoryBudgets();
   was_ready_ = was_ready_ || Ready();
-  if (state_.ticks % kTicksBetweenDiskChecks == 0) CheckDisk();
+  if (state_.ticks % kTicksBetweenDiskChecks == 0) disk_->CheckSpace();
   if (state_.ticks % kTicksBetweenLogChecks == 0) {
     for (const ShardId shard : log_->GroupsPinningOldest()) replicas_->ShrinkLogOf(shard);
   }
@@ -308,41 +265,15 @@ void NodeImpl::Tick() {
 void NodeImpl::AdoptSettings() {
   if (!join_->joined()) return;
   const kv::Limits before = LimitsIn(state_.settings);
-  state_.settings = directory_->Settings();
+  state_.settings = metadata_->Settings();
   const kv::Limits limits = LimitsIn(state_.settings);
   if (limits == before) return;
-  const kv::RaiseLimits raised = RaisedAbove(folder_->identity().plan.limits, limits);
+  const kv::RaiseLimits raised = RaisedAbove(dir_->identity().plan.limits, limits);
   options_.limits = raised.AppliedTo(options_.limits);
-  for (const auto& [shard, replica] : replicas_->running()) replica->RaiseLimitsWhenDue();
-  if (env_.on_limits_raised != nullptr) env_.on_limits_raised(raised);
-}
-
-void NodeImpl::CheckDisk() {
-  auto free_bytes = std::make_shared<absl::StatusOr<uint64_t>>();
-  disk_check_->Run([disk = &env_.disk, path = options_.data_folder,
-                    free_bytes] { *free_bytes = disk->FreeBytes(path); },
-                   lifetime_.Guard([this, free_bytes] { OnDiskChecked(std::move(*free_bytes)); }));
-}
-
-void NodeImpl::OnDiskChecked(absl::StatusOr<uint64_t> free_bytes) {
-  if (!free_bytes.ok()) return;
-  state_.free_disk_bytes = *free_bytes;
-  const uint64_t reserve = options_.disk_reserve_bytes;
-  // The engines stop at a quarter of the reserve, and deletes with them. A check misses what they
-  // have yet to flush, so it hands out only a part of the rest.
-  state_.rewrite_bytes_max = (*free_bytes - std::min(*free_bytes, reserve / 8 * 3)) / 8;
-  pacing_.rewritten_bytes = 0;
-  // Leaderships move when this changes. The margin keeps them from following every compacted file.
-  const bool low = *free_bytes < (state_.disk_low ? reserve + reserve / 8 : reserve);
-  if (low == state_.disk_low) return;
-  state_.disk_low = low;
-  if (low) {
-    env_.logger.Error(
-        "disk_low", {{"free_bytes", *free_bytes}, {"reserve_bytes", options_.disk_reserve_bytes}});
-  } else {
-    env_.logger.Info("disk_recovered", {{"free_bytes", *free_bytes}});
+  for (const auto& [shard, replica] : replicas_->running()) {
+    replica->maintenance().ProposeWhenDue(LeaderMaintenance::kNewLimits);
   }
-  for (const auto& [shard, replica] : replicas_->running()) RequestTurn(shard);
+  if (env_.on_limits_raised != nullptr) env_.on_limits_raised(raised);
 }
 
 absl::StatusOr<BackupSource*> NodeImpl::BackupSourceOf(ShardId shard) {
@@ -383,7 +314,7 @@ void NodeImpl::SplitShard(ShardId shard, const kv::SplitShard& split,
     return done(absl::InvalidArgumentError("shard ids from " + ToString(kv::kFirstNamedShard) +
                                            " on are reserved for the cluster to assign"));
   }
-  if (directory_->IsTaken(split.child)) {
+  if (metadata_->IsTaken(split.child)) {
     return done(absl::InvalidArgumentError("there is, or was, a shard " + ToString(split.child)));
   }
   replica->splitter().Split(split, std::move(done));
@@ -448,16 +379,16 @@ void NodeImpl::StopWhenIdle(MonoTime limit, Task done) {
 NodeStatus NodeImpl::Status() const {
   NodeStatus status;
   status.self = join_->LocalHello().self;
-  status.cluster = folder_->identity().cluster;
+  status.cluster = dir_->identity().cluster;
   status.cluster_version = state_.cluster_version;
   status.phase = state_.phase;
   status.detail = detail_.empty() ? join_->Describe() : detail_;
   for (const auto& [node, address] : peers_->addresses()) status.peers.push_back(address);
   status.connected.assign(transport_.connected().begin(), transport_.connected().end());
-  status.directory = directory_->Status();
+  status.metadata = metadata_->Status();
   const auto list = [&status](ReplicaStatus replica) {
-    if (replica.shard == kv::kDirectoryShard) {
-      status.directory.replica = std::move(replica);
+    if (replica.shard == kv::kMetadataShard) {
+      status.metadata.replica = std::move(replica);
     } else {
       status.replicas.push_back(std::move(replica));
     }

@@ -11,17 +11,17 @@
 
 #include "absl/container/flat_hash_set.h"
 #include "base/lifetime.h"
-#include "node/cluster_directory.h"
 #include "node/cluster_join.h"
+#include "node/cluster_metadata.h"
 #include "node/cluster_upgrade.h"
+#include "node/disk_monitor.h"
 #include "node/node.h"
 #include "node/peer/relaying_transport.h"
 #include "node/peer_table.h"
-#include "node/replica/replica_context.h"
+#include "node/replica/shared/replica_context.h"
 #include "node/replica_table.h"
 #include "node/request_router.h"
 #include "node/shard_locator.h"
-#include "node/state/disk_probe.h"
 #include "node/state/saved_views.h"
 
 namespace flotilla::node {
@@ -31,7 +31,7 @@ class NodeImpl final : public Node, public ClusterJoin::Listener {
   NodeImpl(NodeOptions options, NodeEnvironment env);
   ~NodeImpl() override;
 
-  // Reads the folder, opens the log and every replica in it. Node::Start calls it once.
+  // Reads the directory, opens the log and every replica in it. Node::Start calls it once.
   absl::Status Open();
 
   void Write(WriteRequest request, WriteDone done) override {
@@ -50,25 +50,25 @@ class NodeImpl final : public Node, public ClusterJoin::Listener {
   absl::StatusOr<BackupSource*> BackupSourceOf(ShardId shard) override;
   void SetNodeDuty(NodeId node, sharding::NodeDuty duty,
                    absl::AnyInvocable<void(absl::Status)> done) override {
-    directory_->SetNodeDuty(node, duty, std::move(done));
+    metadata_->SetNodeDuty(node, duty, std::move(done));
   }
   absl::StatusOr<std::vector<OperationStatus>> Operations() const override {
-    return directory_->Operations();
+    return metadata_->Operations();
   }
   void BeginOperation(const sharding::Step& step,
                       absl::AnyInvocable<void(absl::StatusOr<kv::OperationId>)> done) override {
-    directory_->BeginOperation(step, std::move(done));
+    metadata_->BeginOperation(step, std::move(done));
   }
   void CancelOperation(kv::OperationId operation,
                        absl::AnyInvocable<void(absl::Status)> done) override {
-    directory_->CancelOperation(operation, std::move(done));
+    metadata_->CancelOperation(operation, std::move(done));
   }
   void PlanChanges(const std::vector<DutyChange>& changes,
                    absl::AnyInvocable<void(absl::StatusOr<PlanPreview>)> done) override {
-    directory_->PlanChanges(changes, std::move(done));
+    metadata_->PlanChanges(changes, std::move(done));
   }
   void ChangeSettings(const sharding::SettingsChange& change, SettingsDone done) override {
-    directory_->ChangeSettings(change, std::move(done));
+    metadata_->ChangeSettings(change, std::move(done));
   }
   void UpgradeCluster(UpgradeMode mode, UpgradeDone done) override {
     upgrade_->Run(mode, std::move(done));
@@ -129,8 +129,8 @@ class NodeImpl final : public Node, public ClusterJoin::Listener {
     void Read(ReadRequest request, ReadDone done) override {
       node_.Read(std::move(request), std::move(done));
     }
-    const sharding::Arc* ArcWith(sharding::Slot slot) const override {
-      return node_.locator_->ArcWith(slot);
+    const sharding::SlotRange* SlotRangeWith(sharding::Slot slot) const override {
+      return node_.locator_->SlotRangeWith(slot);
     }
     void OnRemoved(ShardId shard, ReplicaId replica) override;
     void OnFailed(ShardId shard, ReplicaId replica) override;
@@ -151,8 +151,6 @@ class NodeImpl final : public Node, public ClusterJoin::Listener {
   void Tick();
   // Puts the settings into effect that the node has last heard of.
   void AdoptSettings();
-  void CheckDisk();
-  void OnDiskChecked(absl::StatusOr<uint64_t> free_bytes);
   void Fatal(absl::Status status);
   void StopWhenIdle(MonoTime limit, Task done);
 
@@ -177,7 +175,7 @@ class NodeImpl final : public Node, public ClusterJoin::Listener {
   RequestBudget budget_;
 
   // The pointers are valid once Open has succeeded.
-  std::unique_ptr<DataFolder> folder_;
+  std::unique_ptr<DataDir> dir_;
   std::unique_ptr<storage::Log> log_;
   RelayingTransport transport_{options_.node, env_.transport, env_.clock, *this, host_};
   Outbox outbox_;
@@ -188,14 +186,13 @@ class NodeImpl final : public Node, public ClusterJoin::Listener {
   std::unique_ptr<ReplicaContext> context_;
   std::unique_ptr<ClusterJoin> join_;
   std::unique_ptr<ClusterUpgrade> upgrade_;
-  std::unique_ptr<DirectoryReporter> reporter_;
+  std::unique_ptr<MetadataReporter> reporter_;
   std::unique_ptr<PeerTable> peers_;
-  std::unique_ptr<ClusterDirectory> directory_;
+  std::unique_ptr<ClusterMetadata> metadata_;
   std::unique_ptr<ShardLocator> locator_;
   std::unique_ptr<RequestRouter> router_;
   std::unique_ptr<Sequence> cleanup_;
-  std::unique_ptr<Sequence> disk_check_;
-  std::unique_ptr<DiskProbe> disk_probe_;
+  std::unique_ptr<DiskMonitor> disk_;
   std::unique_ptr<Sequence> preview_;
   std::unique_ptr<SavedViews> saved_views_;
   // The replicas use all of the above, so they end first.

@@ -27,7 +27,7 @@ void NodeImpl::OnClusterVersion(uint32_t version) {
   state_.cluster_version = version;
   transport_.SetClusterVersion(version);
   outbox_.SetClusterVersion(version);
-  if (version >= kv::kVersionWithCensus) log_->BeginCensuses();
+  if (version >= kv::kVersionWithIndexRecord) log_->BeginIndexRecords();
   metrics_.cluster_version.Set(version);
 }
 
@@ -55,7 +55,7 @@ absl::StatusOr<NodeId> NodeImpl::OnHandshake(std::string_view bytes) {
   FLOTILLA_ASSIGN_OR_RETURN(const Hello hello, DecodeHello(bytes));
   // The exchange records the peer's address, and fails when CheckPeer does.
   FLOTILLA_RETURN_IF_ERROR(join_->OnExchange(hello).status());
-  if (!join_->joined() || hello.cluster != folder_->identity().cluster) {
+  if (!join_->joined() || hello.cluster != dir_->identity().cluster) {
     return absl::FailedPreconditionError("the two nodes are not of one cluster yet");
   }
   if (peers_->OnCalledBy(hello.self.node)) retries_.Wake();
@@ -96,7 +96,7 @@ void NodeImpl::Host::OnUnreachable(NodeId peer) {
 
 void NodeImpl::OnPeerMessage(NodeId from, PeerChannel channel, std::string_view bytes) {
   if (state_.phase == NodePhase::kFailed) return;
-  // The folder must shut older releases out before it takes anything that they cannot read.
+  // The directory must shut older releases out before it takes anything that they cannot read.
   absl::Status read = join_->RaiseVersion(ClusterVersionOf(bytes));
   if (read.ok()) {
     const NodeId author = transport_.OnMessage(from, channel, bytes);
@@ -167,15 +167,15 @@ void NodeImpl::Deliver(NodeId from, PeerItem item) {
     state_.peer_clocks.OnAnswer(from, *reading, env_.clock.Now());
   } else if (auto* disk = std::get_if<DiskReport>(&item)) {
     state_.disk_health.OnReport(from, *disk, env_.clock.Now());
-  } else if (auto* report = std::get_if<DirectoryReport>(&item)) {
-    directory_->OnReport(from, std::move(*report));
-  } else if (auto* update = std::get_if<DirectoryUpdate>(&item)) {
+  } else if (auto* report = std::get_if<MetadataReport>(&item)) {
+    metadata_->OnReport(from, std::move(*report));
+  } else if (auto* update = std::get_if<MetadataUpdate>(&item)) {
     // A new node may know of the metadata leader only by this hint.
     transport_.Seek(update->leader);
-    directory_->OnUpdate(from, *update);
+    metadata_->OnUpdate(from, *update);
     AdoptSettings();
   } else if (auto* order = std::get_if<ShardOrder>(&item)) {
-    directory_->Obey(*order);
+    metadata_->Obey(*order);
   }
 }
 

@@ -26,15 +26,15 @@ std::map<NodeId, std::string> PeerTable::ListedAddresses() const {
   std::map<NodeId, std::string> addresses;
   for (const auto& [node, record] : reporter_.nodes()) addresses[node] = record.peer_address;
   if (addresses.empty()) return addresses;
-  // A founder that went down before its first report has no record either, but unlike a removed
-  // node it has replicas.
+  // An initial node that went down before its first report has no record either, but unlike a
+  // removed node it has replicas.
   const sharding::ShardMap& map = reporter_.map();
   for (const auto& [node, address] : addresses_) {
     if (addresses.contains(node)) continue;
     const bool has_replica = std::ranges::any_of(map.shards(), [id = node](const auto& shard) {
       return shard.second.claim.configuration.On(id) != nullptr;
     });
-    if (has_replica || !map.IsFounded()) addresses[node] = address.peer_address;
+    if (has_replica || !map.IsBootstrapped()) addresses[node] = address.peer_address;
   }
   return addresses;
 }

@@ -5,8 +5,8 @@
 
 #include "base/check.h"
 #include "base/status_macros.h"
-#include "kv/directory/directory.h"
-#include "node/replica/memtable_budget.h"
+#include "kv/metadata/metadata.h"
+#include "node/replica/log/memtable_budget.h"
 
 namespace flotilla::node {
 
@@ -18,7 +18,7 @@ void ReplicaTable::Open(const storage::Recovery& recovery) {
   for (const storage::RecoveredGroup& group : recovery.groups) {
     live.emplace_back(group.group, group.generation);
   }
-  if (const absl::Status removed = context_.folder.RemoveUnnamedGenerations(live); !removed.ok()) {
+  if (const absl::Status removed = context_.dir.RemoveUnnamedGenerations(live); !removed.ok()) {
     context_.env.logger.Warning("cleanup_failed",
                                 {{"error", std::string(StdView(removed.message()))}});
   }
@@ -52,25 +52,25 @@ void ReplicaTable::Run(ReplicaStart start) {
   context_.retries.Wake();
   if (!std::exchange(log_marked_, true)) {
     // Its record is durable. A mark that fails is made at the next start.
-    cleanup_.Run([folder = &context_.folder] { (void)folder->MarkLogInUse(); }, [] {});
+    cleanup_.Run([dir = &context_.dir] { (void)dir->MarkLogInUse(); }, [] {});
   }
   context_.host.RequestTurn(shard);
 }
 
 void ReplicaTable::FoundMissing() {
   for (const sharding::ShardDescriptor& shard :
-       FoundingShards(context_.folder.identity().plan.shards)) {
+       BootstrapShards(context_.dir.identity().plan.shards)) {
     Found(shard);
   }
-  Found({.shard = kv::kDirectoryShard, .arc = {}, .version = 1});
+  Found({.shard = kv::kMetadataShard, .slot_range = {}, .version = 1});
 }
 
 void ReplicaTable::Found(const sharding::ShardDescriptor& shard) {
-  const FoundingGroup group = FoundersOf(shard.shard, context_.folder.identity());
-  const bool founder =
+  const BootstrapGroup group = InitialNodesOf(shard.shard, context_.dir.identity());
+  const bool initial_node =
       std::any_of(group.members.begin(), group.members.end(),
                   [&](const NodeAddress& a) { return a.node == context_.options.node; });
-  if (!founder) return;
+  if (!initial_node) return;
   const bool campaign = group.first_leader == context_.options.node;
   if (Knows(shard.shard)) return;
   starting_[shard.shard] = FoundReplica(
@@ -105,8 +105,8 @@ void ReplicaTable::RunChild(ReplicaStart start, ShardId parent, bool campaign) {
   const ShardId child = start.raft.group;
   // The child may have begun empty while the parent's replica was away. It gets a snapshot then.
   if (IsSettled(child, start.raft.self.replica) || !starting_.emplace(child, nullptr).second) {
-    context_.retired.Close(start.state.folder, std::move(start.state.engine));
-    context_.retired.RemoveFolder(std::move(start.state.folder));
+    context_.retired.Close(start.state.dir, std::move(start.state.engine));
+    context_.retired.RemoveDir(std::move(start.state.dir));
     context_.host.RequestTurn(parent);
     return;
   }
@@ -145,7 +145,7 @@ void ReplicaTable::ReopenFailed() {
   if (stops) return;
   for (const auto& [shard, failed] : failed_) {
     if (!IsTransient(failed.why) || context_.env.clock.Now() < failed.retry_at) continue;
-    if (context_.retired.IsOpen(context_.folder.ShardPath(shard))) continue;
+    if (context_.retired.IsOpen(context_.dir.ShardPath(shard))) continue;
     if (!starting_.emplace(shard, nullptr).second) continue;
     starting_[shard] = ReopenReplica(
         shard, context_,
@@ -203,7 +203,7 @@ void ReplicaTable::Remove(ShardId shard, ReplicaId replica) {
 void ReplicaTable::RemoveStates(ShardId shard, const std::vector<Generation>& generations) {
   for (const Generation generation : generations) {
     if (!generation.is_none()) {
-      context_.retired.RemoveFolder(context_.folder.GenerationPath(shard, generation));
+      context_.retired.RemoveDir(context_.dir.GenerationPath(shard, generation));
     }
   }
 }
@@ -252,10 +252,10 @@ Replica* ReplicaTable::Find(ShardId shard) const {
 
 Replica* ReplicaTable::Owning(sharding::Slot slot) const {
   for (const auto& [shard, replica] : running_) {
-    // A replica learns its arc with its first snapshot.
+    // A replica learns its slot range with its first snapshot.
     const sharding::ShardDescriptor& own = replica->descriptor();
-    if (shard == kv::kDirectoryShard || own.shard.is_none()) continue;
-    if (own.arc.Contains(slot)) return replica.get();
+    if (shard == kv::kMetadataShard || own.shard.is_none()) continue;
+    if (own.slot_range.Contains(slot)) return replica.get();
   }
   return nullptr;
 }

@@ -11,7 +11,7 @@
 #include "base/lifetime.h"
 #include "node/peer_table.h"
 #include "node/replica/replica.h"
-#include "node/replica/replica_reopen.h"
+#include "node/replica/start/replica_reopen.h"
 
 namespace flotilla::node {
 
@@ -20,7 +20,7 @@ class ReplicaTable {
   struct FailedReplica {
     ReplicaId replica;
     Generation generation;
-    // Names the folder of a snapshot that it was installing, if any.
+    // Names the directory of a snapshot that it was installing, if any.
     Generation next_generation;
     absl::Status why;
     // If IsTransient(why), the replica is opened again from this time on.
@@ -43,7 +43,7 @@ class ReplicaTable {
 
   // Runs the replicas that the log has recovered. Blocks; the node calls it once, at its start.
   void Open(const storage::Recovery& recovery);
-  // Writes those of a founder's first replicas that are still missing.
+  // Writes those of an initial node's first replicas that are still missing.
   void FoundMissing();
   // See ReplicaHost::RunChild.
   void RunChild(ReplicaStart start, ShardId parent, bool campaign);
@@ -71,7 +71,8 @@ class ReplicaTable {
   const std::map<ShardId, std::shared_ptr<Replica>>& running() const { return running_; }
   const std::map<ShardId, FailedReplica>& failed() const { return failed_; }
   bool IsStartingAny() const { return !starting_.empty(); }
-  // Whether a replica is being founded or opened again. Callers may already ask for such a one.
+  // Whether a replica is being bootstrapped or opened again. Callers may already ask for such a
+  // one.
   bool IsOpeningAny() const;
   // Whether a replica of the shard is here or was here.
   bool Knows(ShardId shard) const;
@@ -98,12 +99,12 @@ class ReplicaTable {
   // A replica stays here until it is opened again, removed, or replaced under a new id.
   std::map<ShardId, FailedReplica> failed_;
   std::map<ShardId, ReopenBackoff> reopen_backoffs_;
-  // A replica is here until it runs. The value keeps the work of founding or reopening alive; it is
-  // null for a replica that only waits for its log record.
+  // A replica is here until it runs. The value keeps its bootstrapping or reopening alive; it
+  // is null for a replica that only waits for its log record.
   std::map<ShardId, std::shared_ptr<void>> starting_;
   // The tombstones: a replica with a lower id may never run here again.
   std::map<ShardId, ReplicaId> lowest_allowed_;
-  // The first replica of this process has had the data folder note that its log is in use.
+  // The first replica of this process has had the data directory note that its log is in use.
   bool log_marked_ = false;
   size_t next_peer_asked_ = 0;  // by AskAboutReplicas
   Lifetime lifetime_;

@@ -3,13 +3,14 @@
 #include <utility>
 #include <vector>
 
+#include "base/limit.h"
 #include "node/replica_table.h"
 
 namespace flotilla::node {
 
 namespace {
 
-constexpr size_t kPeersAskedAtOnce = 16;
+FLOTILLA_LIMIT(size_t, kPeersAskedAtOnce, 16, 2);
 
 }  // namespace
 
@@ -42,9 +43,9 @@ bool ReplicaTable::MayBecome(ShardId shard, ReplicaId replica) const {
       starting_.contains(shard)) {
     return false;
   }
-  // A founder's replica is written by this node itself, not because a message asks for it.
-  const Identity& identity = context_.folder.identity();
-  if (replica.value() <= FoundersOf(shard, identity).members.size()) return false;
+  // An initial node's replica is written by this node itself, not because a message asks for it.
+  const Identity& identity = context_.dir.identity();
+  if (replica.value() <= InitialNodesOf(shard, identity).members.size()) return false;
   if (WasRemoved(shard, replica)) return false;
   const auto failed = failed_.find(shard);
   if (failed != failed_.end() && replica <= failed->second.replica) return false;
@@ -70,7 +71,7 @@ void ReplicaTable::OnMembershipAnswer(const MembershipAnswer& answer) {
   if (owes_child) return;
   if (answer.incarnation.is_none()) {
     Remove(answer.group, replica);
-  } else if (answer.incarnation != context_.folder.identity().incarnation) {
+  } else if (answer.incarnation != context_.dir.identity().incarnation) {
     port_.fatal(absl::FailedPreconditionError(
         "node " + ToString(node) + " is a member of shard " + ToString(answer.group) +
         " with another data directory: mount that disk or correct --data-dir. If it is lost, add a "

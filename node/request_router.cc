@@ -6,7 +6,7 @@
 
 #include "base/check.h"
 #include "kv/command.h"
-#include "kv/directory/directory.h"
+#include "kv/metadata/metadata.h"
 #include "node/api/errors.h"
 #include "node/requests/permission_check.h"
 
@@ -18,12 +18,12 @@ Error TooManyPending() { return Overloaded("too many requests are pending on thi
 
 // Returns the share of the request budget up to which the command is admitted. Waiting locks leave
 // half to the others, and renewals have a reserve.
-double BudgetShareOf(std::string_view command, const RequestBudget& budget) {
+double BudgetShareOf(kv::Handling handling, const RequestBudget& budget) {
   constexpr double kHalf = 0.5;
   constexpr double kWithReserve = 1.25;
   if (!budget.HasUsed(kHalf)) return 1;
-  if (kv::IsLock(command)) return kHalf;
-  return kv::PassesOverload(command) ? kWithReserve : 1;
+  if (handling.queue == kv::LeaderQueue::kLeaseLocks) return kHalf;
+  return handling.passes_overload ? kWithReserve : 1;
 }
 
 // The node's own commands already name the user for whom they work.
@@ -34,9 +34,6 @@ void NameUser(WriteRequest& request, uint32_t cluster_version) {
   if (named.has_value()) request.command = MakeBytes(*std::move(named));
 }
 
-void HandTo(Replica& replica, PendingWrite write) { replica.requests().Write(std::move(write)); }
-void HandTo(Replica& replica, PendingRead read) { replica.requests().Read(std::move(read)); }
-
 }  // namespace
 
 void RequestRouter::Write(WriteRequest request, WriteDone done) {
@@ -44,16 +41,16 @@ void RequestRouter::Write(WriteRequest request, WriteDone done) {
   // The hot path names its shard, may write every key, and so leaves the command as it is.
   const bool unnamed = request.target.shard.is_none();
   const bool restricted = IsRestricted(request.context);
-  absl::StatusOr<kv::Command> command = kv::Command();
-  if (unnamed || restricted) command = kv::DecodeCommand(View(request.command));
+  kv::LazyCommand command(View(request.command));
+  const bool is_malformed = (unnamed || restricted) && !command.Decoded().ok();
   std::optional<Error> refusal =
-      command.ok() ? Admit(request.target) : InvalidRequest(command.status());
-  if (!refusal.has_value() && restricted) refusal = Authorize(request.context, *command);
+      is_malformed ? InvalidRequest(command.Decoded().status()) : Admit(request.target);
+  if (!refusal.has_value() && restricted) refusal = Authorize(request.context, *command.Decoded());
   if (!refusal.has_value()) refusal = context_.RefuseIfTooNew(View(request.command));
   std::optional<RequestBudget::Permit> permit;
   if (!refusal.has_value()) {
-    const std::string_view bytes = View(request.command);
-    permit = AcquirePermit(request.context, bytes.size(), BudgetShareOf(bytes, budget_));
+    const double share = BudgetShareOf(command.handling(), budget_);
+    permit = AcquirePermit(request.context, View(request.command).size(), share);
     if (!permit.has_value()) refusal = TooManyPending();
   }
   if (refusal.has_value()) {
@@ -66,8 +63,7 @@ void RequestRouter::Write(WriteRequest request, WriteDone done) {
   }
   const RetryState retry = RetryStateOf(request.target);
   PendingWrite write{std::move(request), std::move(done), *std::move(permit), retry};
-  if (!unnamed) return Try(std::move(write));
-  TryUnnamed(std::move(write), *std::move(command));
+  TryCommand(write, command);
 }
 
 void RequestRouter::Read(ReadRequest request, ReadDone done) {
@@ -92,7 +88,7 @@ void RequestRouter::Read(ReadRequest request, ReadDone done) {
 std::optional<Error> RequestRouter::Admit(const Target& target) const {
   if (context_.node.phase == NodePhase::kStopping) return ShuttingDown();
   if (context_.node.phase != NodePhase::kServing) return NotReady(join_.Describe());
-  if (target.shard == kv::kDirectoryShard) {
+  if (target.shard == kv::kMetadataShard) {
     return InvalidRequest(absl::InvalidArgumentError("clients cannot access the metadata shard"));
   }
   return std::nullopt;
@@ -126,11 +122,8 @@ RetryState RequestRouter::RetryStateOf(const Target& target) {
 }
 
 void RequestRouter::Try(PendingWrite write) {
-  if (!write.request.target.shard.is_none()) return TryAt("", write);
-  // It was decoded before.
-  absl::StatusOr<kv::Command> command = kv::DecodeCommand(View(write.request.command));
-  FLOTILLA_CHECK(command.ok());
-  TryUnnamed(std::move(write), *std::move(command));
+  kv::LazyCommand command(View(write.request.command));
+  TryCommand(write, command);
 }
 
 void RequestRouter::Try(PendingRead read) {
@@ -160,30 +153,38 @@ void RequestRouter::Try(PendingRead read) {
   TryAt(kv::RoutingKeyOf(read.request.read), read);
 }
 
-void RequestRouter::TryUnnamed(PendingWrite write, kv::Command command) {
-  if (std::optional<Error> refusal = locator_.FindShardOf(command, write.request.target)) {
-    return write.Answer({.error = *std::move(refusal), .result = {}});
+void RequestRouter::TryCommand(PendingWrite& write, kv::LazyCommand& command) {
+  std::string_view key;
+  if (write.request.target.shard.is_none()) {
+    FLOTILLA_CHECK_MSG(command.Decoded().ok(), "a malformed command was admitted");
+    kv::Command& decoded = *command.Decoded();
+    if (std::optional<Error> refusal = locator_.FindShardOf(decoded, write.request.target)) {
+      return write.Answer({.error = *std::move(refusal), .result = {}});
+    }
+    if (std::holds_alternative<kv::DeleteRange>(decoded.operation)) {
+      write.request.command = MakeBytes(kv::EncodeCommand(decoded));
+    }
+    key = kv::RoutingKeyOf(decoded);
   }
-  if (std::holds_alternative<kv::DeleteRange>(command.operation)) {
-    write.request.command = MakeBytes(kv::EncodeCommand(command));
-  }
-  TryAt(kv::RoutingKeyOf(command), write);
+  TryAt(key, write, [&](Replica& local) { local.requests().Write(std::move(write), command); });
 }
 
-template <typename Pending>
-void RequestRouter::TryAt(std::string_view key, Pending& pending) {
+void RequestRouter::TryAt(std::string_view key, PendingRead& read) {
+  TryAt(key, read, [&read](Replica& local) { local.requests().Read(std::move(read)); });
+}
+
+template <typename Pending, typename HandTo>
+void RequestRouter::TryAt(std::string_view key, Pending& pending, HandTo hand_to) {
   const Target& target = pending.request.target;
   Replica* const replica = locator_.ReplicaFor(target, key);
-  if (replica != nullptr && !IsBetterServedElsewhere(*replica, pending)) {
-    return HandTo(*replica, std::move(pending));
-  }
+  if (replica != nullptr && !IsBetterServedElsewhere(*replica, pending)) return hand_to(*replica);
   if (pending.request.context.deadline <= context_.env.clock.Now()) {
     return pending.Answer({.error = DeadlineExceeded(Outcome::kNotApplied), .result = {}});
   }
   const NodeId other = locator_.NextToAsk(target, key, pending.retry);
   if (!other.is_none()) return SendTo(other, std::move(pending));
   const bool failed = replica != nullptr && replica->HasFailed();
-  if (replica != nullptr && !failed) return HandTo(*replica, std::move(pending));
+  if (replica != nullptr && !failed) return hand_to(*replica);
   Error refusal = failed ? ReplicaFailed(replica->failure()) : locator_.NoReplica(target, key);
   // The refusal is final when this node has the only replica.
   const bool alone = locator_.OthersWith(target, key).empty();
@@ -197,7 +198,7 @@ void RequestRouter::TryAt(std::string_view key, Pending& pending) {
 bool RequestRouter::IsBetterServedElsewhere(const Replica& replica, PendingWrite& write) const {
   if (write.retry.queue == nullptr) return false;
   if (replica.HasFailed()) return true;
-  return !write.request.target.IsNamed() && replica.requests().IsBehind() &&
+  return !write.request.target.IsNamed() && replica.requests().reads().IsBehind() &&
          context_.host.CanAsk(write.retry.hint);
 }
 
@@ -206,8 +207,9 @@ bool RequestRouter::IsBetterServedElsewhere(const Replica& replica, PendingRead&
   if (replica.HasFailed()) return true;
   // The leader is the first to apply the change for which a read waits.
   const bool waits = !replica.IsLeader() && kv::WaitOf(read.request.read) > Duration::zero();
-  const bool lags = read.request.level != ReadLevel::kStale && replica.requests().IsBehind();
-  if (!waits && !lags && replica.requests().HasStateFor(read.request.read)) return false;
+  const bool lags =
+      read.request.level != ReadLevel::kStale && replica.requests().reads().IsBehind();
+  if (!waits && !lags && replica.requests().reads().HasStateFor(read.request.read)) return false;
   const NodeId leader = replica.CurrentRoute().leader;
   // The search for a view must also reach the other members.
   const bool prefers_leader = waits || lags || read.retry.tries == 0;
@@ -231,7 +233,8 @@ void RequestRouter::SendTo(NodeId node, PendingRead read) {
 std::vector<KeyPlaces> RequestRouter::PartsOf(const kv::BatchGet& batch,
                                               const RetryState& retry) const {
   // One shard is the common case, and costs no memory.
-  const sharding::Arc* const first = locator_.ArcWith(sharding::SlotOf(batch.keys.front()));
+  const sharding::SlotRange* const first =
+      locator_.SlotRangeWith(sharding::SlotOf(batch.keys.front()));
   const bool one = std::all_of(batch.keys.begin(), batch.keys.end(), [&](const std::string& key) {
     return first == nullptr || first->Contains(sharding::SlotOf(key));
   });
@@ -239,11 +242,12 @@ std::vector<KeyPlaces> RequestRouter::PartsOf(const kv::BatchGet& batch,
   if (one) return retry.misplaced ? HalvesBySlot(batch.keys) : std::vector<KeyPlaces>();
   std::map<std::optional<sharding::Slot>, KeyPlaces> places;  // by the first slot of their shard
   for (size_t i = 0; i < batch.keys.size(); ++i) {
-    const sharding::Arc* const arc = locator_.ArcWith(sharding::SlotOf(batch.keys[i]));
-    places[arc == nullptr ? std::nullopt : std::optional(arc->first)].push_back(i);
+    const sharding::SlotRange* const slot_range =
+        locator_.SlotRangeWith(sharding::SlotOf(batch.keys[i]));
+    places[slot_range == nullptr ? std::nullopt : std::optional(slot_range->first)].push_back(i);
   }
   std::vector<KeyPlaces> parts;
-  for (auto& [arc, keys] : places) parts.push_back(std::move(keys));
+  for (auto& [slot_range, keys] : places) parts.push_back(std::move(keys));
   return parts;
 }
 

@@ -40,10 +40,12 @@ class RequestRouter {
   std::optional<RequestBudget::Permit> AcquirePermit(const RequestContext& context, size_t bytes,
                                                      double share = 1);
   RetryState RetryStateOf(const Target& target);
-  void TryUnnamed(PendingWrite write, kv::Command command);
+  void TryCommand(PendingWrite& write, kv::LazyCommand& command);
   // `key` may point into the request.
-  template <typename Pending>
-  void TryAt(std::string_view key, Pending& pending);
+  void TryAt(std::string_view key, PendingRead& read);
+  // Calls `hand_to` if a local replica is to take the request.
+  template <typename Pending, typename HandTo>
+  void TryAt(std::string_view key, Pending& pending, HandTo hand_to);
   bool IsBetterServedElsewhere(const Replica& replica, PendingWrite& write) const;
   bool IsBetterServedElsewhere(const Replica& replica, PendingRead& read) const;
   void SendTo(NodeId node, PendingWrite write);

@@ -5,7 +5,7 @@
 #include <optional>
 #include <variant>
 
-#include "kv/directory/directory.h"
+#include "kv/metadata/metadata.h"
 #include "node/api/errors.h"
 
 namespace flotilla::node {
@@ -58,7 +58,7 @@ Route ShardLocator::RouteOf(std::string_view key) const {
   return known == nullptr ? Route() : RouteTo(*known);
 }
 
-// A local replica's word counts unless the directory knows a newer version of its shard.
+// A local replica's word counts unless the metadata shard knows a newer version of its shard.
 std::vector<std::pair<sharding::ShardDescriptor, Route>> ShardLocator::ShardMap() const {
   std::map<ShardId, std::pair<sharding::ShardDescriptor, Route>> shards;
   for (const auto& [shard, known] : reporter_.map().shards()) {
@@ -66,11 +66,12 @@ std::vector<std::pair<sharding::ShardDescriptor, Route>> ShardLocator::ShardMap(
   }
   for (const auto& [shard, replica] : replicas_.running()) {
     const sharding::ShardDescriptor& own = replica->descriptor();
-    if (own.shard.is_none() || shard == kv::kDirectoryShard || Bypasses(*replica)) continue;
+    if (own.shard.is_none() || shard == kv::kMetadataShard || Bypasses(*replica)) continue;
     const auto known = shards.find(shard);
     if (known != shards.end() && known->second.first.version > own.version) continue;
     const Route route = replica->CurrentRoute();
-    // A replica that is cut off from its group knows less of its leader than the directory does.
+    // A replica that is cut off from its group knows less of its leader than the metadata shard
+    // does.
     if (known != shards.end() && route.leader.is_none()) {
       known->second.first = own;
     } else {
@@ -128,7 +129,7 @@ std::optional<Error> ShardLocator::FindShardOf(kv::Command& command, Target& tar
 
 std::optional<Error> ShardLocator::NameShardOfPage(Target& target, kv::ScanPage& page) const {
   if (!page.slots.has_value()) return NameOnlyShard(target, page.shard_version);
-  // A caller that names slots checks which arc the page covers.
+  // A caller that names slots checks which slot range the page covers.
   NameShardOf(page.slots->first, target);
   return std::nullopt;
 }
@@ -136,7 +137,7 @@ std::optional<Error> ShardLocator::NameShardOfPage(Target& target, kv::ScanPage&
 std::optional<Error> ShardLocator::NameOnlyShard(Target& target, uint64_t& version) const {
   std::optional<sharding::ShardDescriptor> only;
   for (const auto& [shard, replica] : replicas_.running()) {
-    if (shard == kv::kDirectoryShard || replica->descriptor().shard.is_none()) continue;
+    if (shard == kv::kMetadataShard || replica->descriptor().shard.is_none()) continue;
     if (Bypasses(*replica)) continue;
     if (only.has_value()) return SeveralShards();
     only = replica->descriptor();
@@ -147,7 +148,7 @@ std::optional<Error> ShardLocator::NameOnlyShard(Target& target, uint64_t& versi
     if (!replicas_.failed().empty() || mapped.empty()) return std::nullopt;
     only = mapped.begin()->second.claim.descriptor;
   }
-  if (!only->arc.IsWholeRing()) return SeveralShards();
+  if (!only->slot_range.HasAllSlots()) return SeveralShards();
   target.shard = only->shard;
   target.found = true;
   // The state machine checks this version, because the shard may be split before the request runs.
@@ -164,19 +165,20 @@ void ShardLocator::NameShardOf(sharding::Slot slot, Target& target) const {
   target.found = true;
 }
 
-const sharding::Arc* ShardLocator::ArcWith(sharding::Slot slot) const {
-  if (const Replica* replica = IfUsable(replicas_.Owning(slot))) return &replica->descriptor().arc;
+const sharding::SlotRange* ShardLocator::SlotRangeWith(sharding::Slot slot) const {
+  if (const Replica* replica = IfUsable(replicas_.Owning(slot)))
+    return &replica->descriptor().slot_range;
   const sharding::MappedShard* const known = reporter_.map().Find(slot);
-  return known == nullptr ? nullptr : &known->claim.descriptor.arc;
+  return known == nullptr ? nullptr : &known->claim.descriptor.slot_range;
 }
 
 Replica* ShardLocator::ReplicaFor(const Target& target, std::string_view key) const {
   if (!target.shard.is_none()) return IfUsable(replicas_.Find(target.shard));
   if (!key.empty()) return IfUsable(replicas_.Owning(sharding::SlotOf(key)));
-  // A request without a key, such as OpenSession, goes to the shard that owns the whole ring.
-  const sharding::Arc whole;
+  // A request without a key, such as OpenSession, goes to the shard that owns all slots.
+  const sharding::SlotRange whole;
   for (const auto& [shard, replica] : replicas_.running()) {
-    if (shard != kv::kDirectoryShard && replica->descriptor().arc == whole) {
+    if (shard != kv::kMetadataShard && replica->descriptor().slot_range == whole) {
       return IfUsable(replica.get());
     }
   }
@@ -212,8 +214,8 @@ NodeId ShardLocator::RemoteLeader(const Target& target, std::string_view key) co
   return peers_.connected().contains(leader) ? leader : ConnectedMemberOf(*known);
 }
 
-// The members know their next leader long before the directory does, and hold a request until they
-// do. They are asked in turn, since one of them may know less.
+// The members know their next leader long before the metadata shard does, and hold a request until
+// they do. They are asked in turn, since one of them may know less.
 NodeId ShardLocator::ConnectedMemberOf(const sharding::MappedShard& shard) const {
   std::vector<NodeId> members;
   for (const sharding::ReplicaPlace& place : shard.claim.configuration.replicas) {

@@ -1,5 +1,5 @@
 // Finds the shard of a request, and a node that can serve it. It believes the replicas on this node
-// first, and then this node's copy of the directory.
+// first, and then this node's copy of the metadata shard.
 #ifndef FLOTILLA_NODE_SHARD_LOCATOR_H_
 #define FLOTILLA_NODE_SHARD_LOCATOR_H_
 
@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "node/peer_table.h"
-#include "node/placement/directory_reporter.h"
+#include "node/placement/metadata_reporter.h"
 #include "node/replica_table.h"
 
 namespace flotilla::node {
@@ -17,7 +17,7 @@ namespace flotilla::node {
 class ShardLocator {
  public:
   ShardLocator(const ReplicaContext& context, const ReplicaTable& replicas, const PeerTable& peers,
-               DirectoryReporter& reporter)
+               MetadataReporter& reporter)
       : context_(context), replicas_(replicas), peers_(peers), reporter_(reporter) {}
 
   // See node.h.
@@ -32,7 +32,7 @@ class ShardLocator {
   // For a batch of gets without keys, which any shard can answer.
   void NameAnyShard(Target& target) const { NameShardOf(sharding::Slot{0}, target); }
   // Returns null while the slot's owner is unknown.
-  const sharding::Arc* ArcWith(sharding::Slot slot) const;
+  const sharding::SlotRange* SlotRangeWith(sharding::Slot slot) const;
 
   // Whether requests are routed as if this node lacked the replica. A follower on a stalled disk
   // applies nothing, so it cannot serve reads and misses splits.
@@ -54,7 +54,7 @@ class ShardLocator {
  private:
   // Returns `replica`, or null if it is null or bypassed.
   Replica* IfUsable(Replica* replica) const;
-  // Returns what the directory has said of the request's shard, or null.
+  // Returns what the metadata shard has said of the request's shard, or null.
   const sharding::MappedShard* Mapped(const Target& target, std::string_view key) const;
   Route RouteTo(const sharding::MappedShard& shard) const;
   NodeId RemoteLeader(const Target& target, std::string_view key) const;
@@ -64,7 +64,7 @@ class ShardLocator {
   const ReplicaContext& context_;
   const ReplicaTable& replicas_;
   const PeerTable& peers_;
-  DirectoryReporter& reporter_;
+  MetadataReporter& reporter_;
 };
 
 }  // namespace flotilla::node

@@ -26,11 +26,17 @@ struct VoteRequest {
   bool transfer = false;
   LogIndex last_index;
   Term last_term;
+
+  static void Fields(auto& self, auto& codec) {
+    codec(self.pre, self.transfer, self.last_index, self.last_term);
+  }
 };
 
 struct VoteResponse {
   bool pre = false;
   bool granted = false;
+
+  static void Fields(auto& self, auto& codec) { codec(self.pre, self.granted); }
 };
 
 struct AppendRequest {
@@ -39,6 +45,11 @@ struct AppendRequest {
   LogIndex commit;
   ReadCounter read_counter = 0;
   std::vector<Entry> entries;
+
+  // EncodeMessage adds the entries.
+  static void Fields(auto& self, auto& codec) {
+    codec(self.prev_index, self.prev_term, self.commit, self.read_counter);
+  }
 };
 
 struct AppendResponse {
@@ -50,8 +61,14 @@ struct AppendResponse {
   struct Conflict {
     LogIndex last_index;  // the follower's hint: its logs may agree at most up to here
     Term term;            // the follower's term at last_index
+
+    static void Fields(auto& self, auto& codec) { codec(self.last_index, self.term); }
   };
   std::optional<Conflict> rejected;
+
+  static void Fields(auto& self, auto& codec) {
+    codec(self.index, self.read_counter, self.rejected);
+  }
 };
 
 // An acknowledgement of leadership that needs no disk: answers AppendRequest and Heartbeat at once,
@@ -60,6 +77,8 @@ struct HeartbeatResponse {
   ReadCounter read_counter = 0;
   // What the sender's state machine contains; none from who does not follow the receiver.
   LogIndex applied{};
+
+  static void Fields(auto& self, auto& codec) { codec(self.read_counter, self.applied); }
 };
 
 // Per-group evidence of a live leader; the node packs those of all groups for one peer together.
@@ -67,21 +86,30 @@ struct Heartbeat {
   // Never beyond what the receiver is known to match.
   LogIndex commit;
   ReadCounter read_counter = 0;
+
+  static void Fields(auto& self, auto& codec) { codec(self.commit, self.read_counter); }
 };
 
 // The receiver campaigns at once, without PreVote (Raft thesis 3.10).
-struct TimeoutNow {};
+struct TimeoutNow {
+  static void Fields(auto& /*self*/, auto& /*codec*/) {}
+};
 
 // A follower asks for a read index on behalf of its own readers.
 struct ReadIndexRequest {
   uint64_t context = 0;  // chosen by the follower, never reused by that replica in one process life
+
+  static void Fields(auto& self, auto& codec) { codec(self.context); }
 };
 
 struct ReadIndexResponse {
   uint64_t context = 0;
   LogIndex index;  // none: refused, ask again
+
+  static void Fields(auto& self, auto& codec) { codec(self.context, self.index); }
 };
 
+// The order is part of the format.
 using Body = std::variant<VoteRequest, VoteResponse, AppendRequest, AppendResponse, Heartbeat,
                           HeartbeatResponse, TimeoutNow, ReadIndexRequest, ReadIndexResponse>;
 

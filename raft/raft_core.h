@@ -79,8 +79,8 @@ struct InitialState {
   std::vector<Entry> entries;
   LogIndex applied;  // what the state machine already contains; at least snapshot.index
   // The winner of the election of hard_state.term, if the group inherits that election from its
-  // parent in a split (node/replica/shard_splitter.h); otherwise none. The vote must be for this
-  // member. It leads at once, and the others announce themselves to it. Set this only at a
+  // parent in a split (node/replica/split/shard_splitter.h); otherwise none. The vote must be for
+  // this member. It leads at once, and the others announce themselves to it. Set this only at a
   // replica's first start: after a restart, nobody knows what the replica did in that term.
   Member elected;
 };

@@ -21,6 +21,7 @@ struct Member {
   NodeId node;
   ReplicaId replica;
 
+  static void Fields(auto& self, auto& codec) { codec(self.node, self.replica); }
   friend auto operator<=>(const Member&, const Member&) = default;
 };
 std::ostream& operator<<(std::ostream& os, const Member& member);
@@ -81,6 +82,10 @@ struct Configuration {
   // All members of both halves and all learners, sorted, once each.
   std::vector<Member> AllMembers() const;
 
+  static void Fields(auto& self, auto& codec) {
+    codec(self.voters, self.voters_outgoing, self.learners, self.learners_next,
+          self.next_replica_id, self.returning, self.incarnations);
+  }
   friend bool operator==(const Configuration&, const Configuration&) = default;
 };
 std::ostream& operator<<(std::ostream& os, const Configuration& configuration);
@@ -110,6 +115,9 @@ struct SnapshotMeta {
   Configuration configuration;
   LogIndex configuration_index;
 
+  static void Fields(auto& self, auto& codec) {
+    codec(self.index, self.term, self.configuration_index, self.configuration);
+  }
   friend bool operator==(const SnapshotMeta&, const SnapshotMeta&) = default;
 };
 

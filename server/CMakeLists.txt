@@ -9,7 +9,6 @@ flotilla_library(server_config
     config/server_options.cc
     config/settings.cc
     config/tls_mode.cc
-    config/value_text.cc
   HEADERS
     config/available_memory.h
     config/breakage.h
@@ -18,41 +17,42 @@ flotilla_library(server_config
     config/server_options.h
     config/settings.h
     config/tls_mode.h
-    config/value_text.h
   DEPS
     absl::statusor
     flotilla::base
+    flotilla::server_gateway
   PRIVATE_DEPS
     absl::strings
     yaml-cpp
 )
 
-# Between the public API's messages and the node's values, without gRPC: the simulator links it, so
-# that simulated clients speak real bytes too.
+# Between the public API's messages and the node's values.
 flotilla_library(server_codec
   SOURCES
-    codec/client_operation.cc
-    codec/error_codec.cc
-    codec/lease_codec.cc
-    codec/message_parts.cc
-    codec/operation_codec.cc
-    codec/reply_codec.cc
-    codec/request_codec.cc
-    codec/settings_codec.cc
-    codec/snapshot_codec.cc
-    codec/wide_txn.cc
+    core/codec/client_operation.cc
+    core/codec/error_codec.cc
+    core/codec/lease_codec.cc
+    core/codec/message_parts.cc
+    core/codec/operation_codec.cc
+    core/codec/reply_codec.cc
+    core/codec/request_codec.cc
+    core/codec/settings_codec.cc
+    core/codec/snapshot_read_codec.cc
+    core/codec/cross_slot_txn.cc
+    core/codec/value_text.cc
   HEADERS
-    codec/client_operation.h
-    codec/error_codec.h
-    codec/lease_codec.h
-    codec/message_parts.h
-    codec/operation_codec.h
-    codec/reply_codec.h
-    codec/request_codec.h
-    codec/settings_codec.h
-    codec/shared_limits.h
-    codec/snapshot_codec.h
-    codec/wide_txn.h
+    core/codec/client_operation.h
+    core/codec/error_codec.h
+    core/codec/lease_codec.h
+    core/codec/message_parts.h
+    core/codec/operation_codec.h
+    core/codec/reply_codec.h
+    core/codec/request_codec.h
+    core/codec/settings_codec.h
+    core/codec/shared_limits.h
+    core/codec/snapshot_read_codec.h
+    core/codec/cross_slot_txn.h
+    core/codec/value_text.h
   DEPS
     absl::statusor
     flotilla::base
@@ -66,30 +66,30 @@ flotilla_library(server_codec
 # Users, their rights and their limits, and the rows in which the cluster keeps them.
 flotilla_library(server_access
   SOURCES
-    access/auth_context.cc
-    access/guard.cc
-    access/key_set.cc
-    access/password_checker.cc
-    access/policy.cc
-    access/policy_changes.cc
-    access/policy_editor.cc
-    access/policy_watch.cc
-    access/secrets.cc
-    access/user_quota.cc
-    system/system_rows.cc
+    core/access/auth_context.cc
+    core/access/guard.cc
+    core/access/key_set.cc
+    core/access/password_checker.cc
+    core/access/policy.cc
+    core/access/policy_changes.cc
+    core/access/policy_editor.cc
+    core/access/policy_watch.cc
+    core/access/secrets.cc
+    core/access/user_quota.cc
+    core/system/system_rows.cc
   HEADERS
-    access/auth_context.h
-    access/guard.h
-    access/input_budget.h
-    access/key_set.h
-    access/password_checker.h
-    access/policy.h
-    access/policy_changes.h
-    access/policy_editor.h
-    access/policy_watch.h
-    access/secrets.h
-    access/user_quota.h
-    system/system_rows.h
+    core/access/auth_context.h
+    core/access/guard.h
+    core/access/input_budget.h
+    core/access/key_set.h
+    core/access/password_checker.h
+    core/access/policy.h
+    core/access/policy_changes.h
+    core/access/policy_editor.h
+    core/access/policy_watch.h
+    core/access/secrets.h
+    core/access/user_quota.h
+    core/system/system_rows.h
   DEPS
     absl::flat_hash_set
     flotilla::node
@@ -101,43 +101,42 @@ flotilla_library(server_access
     OpenSSL::Crypto
 )
 
-# From a client's operation to the node and back, and what a node tells of its cluster, without
-# gRPC: the simulator links it too.
+# From a client's operation to the node and back, and what a node tells of its cluster.
 flotilla_library(server_gateway
   SOURCES
-    codec/cluster_codec.cc
-    codec/plan_codec.cc
-    gateway/arc_fan_out.cc
-    gateway/gateway.cc
-    gateway/key_walk.cc
-    gateway/paged_scan.cc
-    gateway/range_deletion.cc
-    gateway/request_metrics.cc
-    gateway/session_pool.cc
-    gateway/shard_caller.cc
-    gateway/shard_ranges.cc
-    gateway/slow_requests.cc
-    gateway/snapshot_reads.cc
-    gateway/storage_meter.cc
-    gateway/unary_call.cc
+    core/codec/cluster_codec.cc
+    core/codec/plan_codec.cc
+    core/gateway/slot_fan_out.cc
+    core/gateway/gateway.cc
+    core/gateway/key_walk.cc
+    core/gateway/paged_scan.cc
+    core/gateway/range_deletion.cc
+    core/gateway/request_metrics.cc
+    core/gateway/session_pool.cc
+    core/gateway/shard_caller.cc
+    core/gateway/shard_ranges.cc
+    core/gateway/slow_requests.cc
+    core/gateway/snapshot_reads.cc
+    core/gateway/storage_meter.cc
+    core/gateway/unary_call.cc
   HEADERS
-    codec/cluster_codec.h
-    codec/plan_codec.h
-    gateway/answer_budget.h
-    gateway/arc_fan_out.h
-    gateway/gateway.h
-    gateway/joint_admission.h
-    gateway/key_walk.h
-    gateway/paged_scan.h
-    gateway/range_deletion.h
-    gateway/request_metrics.h
-    gateway/session_pool.h
-    gateway/shard_caller.h
-    gateway/shard_ranges.h
-    gateway/slow_requests.h
-    gateway/snapshot_reads.h
-    gateway/storage_meter.h
-    gateway/unary_call.h
+    core/codec/cluster_codec.h
+    core/codec/plan_codec.h
+    core/gateway/answer_budget.h
+    core/gateway/slot_fan_out.h
+    core/gateway/gateway.h
+    core/gateway/joint_admission.h
+    core/gateway/key_walk.h
+    core/gateway/paged_scan.h
+    core/gateway/range_deletion.h
+    core/gateway/request_metrics.h
+    core/gateway/session_pool.h
+    core/gateway/shard_caller.h
+    core/gateway/shard_ranges.h
+    core/gateway/slow_requests.h
+    core/gateway/snapshot_reads.h
+    core/gateway/storage_meter.h
+    core/gateway/unary_call.h
   DEPS
     flotilla::base
     flotilla::node
@@ -148,26 +147,26 @@ flotilla_library(server_gateway
     flotilla::proto_cluster
 )
 
-# Watches without their ports, so that the simulator can link them too.
+# Watches without their ports.
 flotilla_library(server_watch
   SOURCES
-    watch/change_feeds.cc
-    watch/range_watch.cc
-    watch/range_watch_requests.cc
-    watch/watch_hub.cc
-    watch/watch_index.cc
-    watch/watched_range.cc
+    core/watch/change_feeds.cc
+    core/watch/range_watch.cc
+    core/watch/range_watch_requests.cc
+    core/watch/watch_hub.cc
+    core/watch/watch_index.cc
+    core/watch/watched_range.cc
   HEADERS
-    watch/change_feeds.h
-    watch/open_watches.h
-    watch/range_watch.h
-    watch/recent_renewals.h
-    watch/request_queue.h
-    watch/step_queue.h
-    watch/watch_context.h
-    watch/watch_hub.h
-    watch/watch_index.h
-    watch/watched_range.h
+    core/watch/change_feeds.h
+    core/watch/open_watches.h
+    core/watch/range_watch.h
+    core/watch/recent_renewals.h
+    core/watch/request_queue.h
+    core/watch/step_queue.h
+    core/watch/watch_context.h
+    core/watch/watch_hub.h
+    core/watch/watch_index.h
+    core/watch/watched_range.h
   DEPS
     flotilla::server_gateway
   PRIVATE_DEPS
@@ -178,23 +177,23 @@ flotilla_library(server_watch
 # Runs scripts on copies of their keys, and commits their effects.
 flotilla_library(server_scripts
   SOURCES
-    scripts/effects.cc
-    scripts/evaluation.cc
-    scripts/job_batch.cc
-    scripts/job_runner.cc
-    scripts/key_guesser.cc
-    scripts/reservation.cc
-    scripts/script_thread.cc
+    core/scripts/effects.cc
+    core/scripts/evaluation.cc
+    core/scripts/job_batch.cc
+    core/scripts/job_runner.cc
+    core/scripts/key_guesser.cc
+    core/scripts/reservation.cc
+    core/scripts/script_thread.cc
   HEADERS
-    scripts/effects.h
-    scripts/evaluation.h
-    scripts/job.h
-    scripts/job_batch.h
-    scripts/job_runner.h
-    scripts/key_guesser.h
-    scripts/reservation.h
-    scripts/script_cache.h
-    scripts/script_thread.h
+    core/scripts/effects.h
+    core/scripts/evaluation.h
+    core/scripts/job.h
+    core/scripts/job_batch.h
+    core/scripts/job_runner.h
+    core/scripts/key_guesser.h
+    core/scripts/reservation.h
+    core/scripts/script_cache.h
+    core/scripts/script_thread.h
   DEPS
     flotilla::server_gateway
     flotilla::server_lua
@@ -202,40 +201,40 @@ flotilla_library(server_scripts
     absl::strings
 )
 
-# The Redis protocol without its sockets, so that the simulator can link it too.
+# The Redis protocol without its sockets.
 flotilla_library(server_redis
   SOURCES
-    redis/cluster_commands.cc
-    redis/connection.cc
-    redis/connection_commands.cc
-    redis/exec.cc
-    redis/key_counter.cc
-    redis/keyspace_commands.cc
-    redis/listing_commands.cc
-    redis/login.cc
-    redis/node_commands.cc
-    redis/pipeline_batch.cc
-    redis/request_parser.cc
-    redis/script_commands.cc
-    redis/server_commands.cc
-    redis/slot_routing.cc
-    redis/topology.cc
-    redis/transaction_commands.cc
+    core/redis/cluster_commands.cc
+    core/redis/connection.cc
+    core/redis/connection_commands.cc
+    core/redis/exec.cc
+    core/redis/key_counter.cc
+    core/redis/keyspace_commands.cc
+    core/redis/listing_commands.cc
+    core/redis/login.cc
+    core/redis/node_commands.cc
+    core/redis/pipeline_batch.cc
+    core/redis/request_parser.cc
+    core/redis/script_commands.cc
+    core/redis/server_commands.cc
+    core/redis/slot_routing.cc
+    core/redis/topology.cc
+    core/redis/transaction_commands.cc
   HEADERS
-    redis/byte_queue.h
-    redis/connection.h
-    redis/exec.h
-    redis/key_counter.h
-    redis/login.h
-    redis/node_commands.h
-    redis/pipeline_batch.h
-    redis/request_parser.h
-    redis/scan_cursors.h
-    redis/script_commands.h
-    redis/service.h
-    redis/slot_routing.h
-    redis/topology.h
-    redis/vocabulary.h
+    core/redis/byte_queue.h
+    core/redis/connection.h
+    core/redis/exec.h
+    core/redis/key_counter.h
+    core/redis/login.h
+    core/redis/node_commands.h
+    core/redis/pipeline_batch.h
+    core/redis/request_parser.h
+    core/redis/scan_cursors.h
+    core/redis/script_commands.h
+    core/redis/service.h
+    core/redis/slot_routing.h
+    core/redis/topology.h
+    core/redis/vocabulary.h
   DEPS
     flotilla::server_gateway
     flotilla::server_scripts
@@ -243,7 +242,7 @@ flotilla_library(server_redis
     absl::strings
 )
 
-add_subdirectory(lua)
+add_subdirectory(core/lua)
 
 # The files of the console, compiled in.
 set(page_files
@@ -267,217 +266,107 @@ set(page_files
   theme.css
   traffic.js
 )
-list(TRANSFORM page_files PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/console/page/)
+list(TRANSFORM page_files PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/network/console/page/)
 set(embedded_files ${CMAKE_CURRENT_BINARY_DIR}/embedded_files.cc)
 add_custom_command(
   OUTPUT ${embedded_files}
   COMMAND ${CMAKE_COMMAND} "-DFILES=${page_files}" -DOUTPUT=${embedded_files}
-          -P ${CMAKE_CURRENT_SOURCE_DIR}/console/embed.cmake
-  DEPENDS ${page_files} console/embed.cmake
+          -P ${CMAKE_CURRENT_SOURCE_DIR}/network/console/embed.cmake
+  DEPENDS ${page_files} network/console/embed.cmake
   COMMENT "Embedding the console"
   VERBATIM)
 
 # What the console shows.
 flotilla_library(server_console
   SOURCES
-    console/status_json.cc
+    network/console/status_json.cc
     ${embedded_files}
   HEADERS
-    console/embedded_files.h
-    console/status_json.h
+    network/console/embedded_files.h
+    network/console/status_json.h
   PRIVATE_DEPS
     flotilla::health
     flotilla::proto_report
     nlohmann_json::nlohmann_json
 )
 
-# The process: services and transport over gRPC, threads, HTTP.
-flotilla_library(server
+# The server without sockets and threads, which flotillad and the simulator both run.
+flotilla_library(server_core
   SOURCES
-    http_routes.cc
-    node_disks.cc
-    node_host.cc
-    node_options.cc
-    peer_relay.cc
-    ports.cc
-    redis_endpoint.cc
-    start_checks.cc
-    codec/grpc_status.cc
-    console/console_page.cc
-    console/reporter.cc
-    console/survey.cc
-    grpc/admission.cc
-    grpc/auth_service.cc
-    grpc/backup_service.cc
-    grpc/call_info.cc
-    grpc/cluster_service.cc
-    grpc/coordination_admin_service.cc
-    grpc/debug_service.cc
-    grpc/health_service.cc
-    grpc/kv_service.cc
-    grpc/pipeline_stream.cc
-    grpc/reflection_service.cc
-    grpc/scan_stream.cc
-    grpc/snapshot_stream.cc
-    grpc/upgrade_service.cc
-    grpc/watch_many_stream.cc
-    grpc/watch_service.cc
-    http/browser_guard.cc
-    http/guarded_pages.cc
-    http/health_pages.cc
-    http/http_body.cc
-    http/http_connection.cc
-    http/http_endpoint.cc
-    http/http_message.cc
-    http/login_tickets.cc
-    http/metrics_page.cc
-    http/status_board.cc
-    http/wait_log.cc
-    logging/audit_log.cc
-    logging/json_logger.cc
-    logging/log_writer.cc
-    logging/recent_events.cc
-    logging/repeated_events.cc
-    logging/stage_log.cc
-    net/bound_sockets.cc
-    net/certificate.cc
-    net/certificate_watch.cc
-    net/client_socket.cc
-    net/credentials.cc
-    net/grpc_endpoint.cc
-    net/grpc_handshakes.cc
-    net/listener.cc
-    peer/grpc_peer_transport.cc
-    peer/lasting_names.cc
-    peer/peer_dialer.cc
-    peer/peer_identity.cc
-    peer/peer_link.cc
-    peer/peer_names.cc
-    peer/peer_service.cc
-    peer/peer_stream.cc
-    peer/send_queue.cc
-    peer/send_window.cc
-    process/crash_handler.cc
-    process/descriptor_budget.cc
-    process/failure.cc
-    process/huge_pages.cc
-    process/memory_trimmer.cc
-    process/process_stats.cc
-    process/resource_monitor.cc
-    process/signals.cc
-    process/version.cc
-    rest/json_reply.cc
-    rest/key_call.cc
-    rest/key_reply.cc
-    rest/key_request.cc
-    rest/parameters.cc
-    rest/watch_events.cc
-    rest/watch_query.cc
-    rest/watch_streams.cc
-    rpc/call_acceptor.cc
-    rpc/connection_input.cc
-    rpc/field_count.cc
-    rpc/grpc_loop.cc
-    rpc/input_watch.cc
-    rpc/server_calls.cc
-    rpc/stream_window.cc
-    system/last_backup.cc
+    core/server_core.cc
+    core/codec/grpc_status.cc
+    core/grpc/admission.cc
+    core/grpc/auth_service.cc
+    core/grpc/backup_service.cc
+    core/grpc/call_info.cc
+    core/grpc/cluster_service.cc
+    core/grpc/coordination_admin_service.cc
+    core/grpc/debug_service.cc
+    core/grpc/health_service.cc
+    core/grpc/kv_service.cc
+    core/grpc/pipeline_stream.cc
+    core/grpc/reflection_service.cc
+    core/grpc/scan_stream.cc
+    core/grpc/snapshot_read_stream.cc
+    core/grpc/upgrade_service.cc
+    core/grpc/watch_many_stream.cc
+    core/grpc/watch_service.cc
+    core/http/browser_guard.cc
+    core/http/guarded_pages.cc
+    core/http/http_message.cc
+    core/http/login_tickets.cc
+    core/rest/http_routes.cc
+    core/rest/json_reply.cc
+    core/rest/key_call.cc
+    core/rest/key_reply.cc
+    core/rest/key_request.cc
+    core/rest/parameters.cc
+    core/rest/watch_events.cc
+    core/rest/watch_query.cc
+    core/rest/watch_streams.cc
+    core/rpc/call_acceptor.cc
+    core/rpc/field_count.cc
+    core/rpc/server_calls.cc
+    core/system/last_backup.cc
   HEADERS
-    http_routes.h
-    node_disks.h
-    node_host.h
-    node_options.h
-    peer_relay.h
-    ports.h
-    redis_endpoint.h
-    start_checks.h
-    codec/grpc_status.h
-    console/console_page.h
-    console/reporter.h
-    console/survey.h
-    grpc/admission.h
-    grpc/call_info.h
-    grpc/cluster_service.h
-    grpc/health_service.h
-    grpc/pipeline_stream.h
-    grpc/relay.h
-    grpc/scan_stream.h
-    grpc/services.h
-    grpc/snapshot_stream.h
-    grpc/watch_many_stream.h
-    http/browser_guard.h
-    http/guarded_pages.h
-    http/health_pages.h
-    http/http_body.h
-    http/http_connection.h
-    http/http_endpoint.h
-    http/http_message.h
-    http/login_tickets.h
-    http/metrics_page.h
-    http/status_board.h
-    http/wait_log.h
-    logging/audit_log.h
-    logging/json_logger.h
-    logging/log_queue.h
-    logging/log_writer.h
-    logging/recent_events.h
-    logging/repeated_events.h
-    logging/stage_log.h
-    net/bound_sockets.h
-    net/certificate.h
-    net/certificate_watch.h
-    net/client_socket.h
-    net/credentials.h
-    net/descriptor.h
-    net/grpc_endpoint.h
-    net/grpc_handshakes.h
-    net/listener.h
-    peer/grpc_peer_transport.h
-    peer/lasting_names.h
-    peer/peer_dialer.h
-    peer/peer_environment.h
-    peer/peer_identity.h
-    peer/peer_link.h
-    peer/peer_names.h
-    peer/peer_service.h
-    peer/peer_stream.h
-    peer/send_queue.h
-    peer/send_window.h
-    process/crash_handler.h
-    process/descriptor_budget.h
-    process/failure.h
-    process/huge_pages.h
-    process/memory_trimmer.h
-    process/process_stats.h
-    process/resource_monitor.h
-    process/signals.h
-    process/version.h
-    rest/json_reply.h
-    rest/key_call.h
-    rest/key_reply.h
-    rest/key_request.h
-    rest/parameters.h
-    rest/watch_events.h
-    rest/watch_query.h
-    rest/watch_streams.h
-    rpc/call_acceptor.h
-    rpc/connection_input.h
-    rpc/field_count.h
-    rpc/grpc_loop.h
-    rpc/input_watch.h
-    rpc/outstanding.h
-    rpc/rpc_service.h
-    rpc/server_calls.h
-    rpc/stream_window.h
-    system/last_backup.h
+    core/core_options.h
+    core/server_core.h
+    core/codec/grpc_status.h
+    core/grpc/admission.h
+    core/grpc/call_info.h
+    core/grpc/cluster_service.h
+    core/grpc/health_service.h
+    core/grpc/pipeline_stream.h
+    core/grpc/relay.h
+    core/grpc/scan_stream.h
+    core/grpc/services.h
+    core/grpc/snapshot_read_stream.h
+    core/grpc/watch_many_stream.h
+    core/http/browser_guard.h
+    core/http/guarded_pages.h
+    core/http/http_message.h
+    core/http/login_tickets.h
+    core/rest/http_routes.h
+    core/rest/json_reply.h
+    core/rest/key_call.h
+    core/rest/key_reply.h
+    core/rest/key_request.h
+    core/rest/parameters.h
+    core/rest/watch_events.h
+    core/rest/watch_query.h
+    core/rest/watch_streams.h
+    core/rpc/call_acceptor.h
+    core/rpc/call_transport.h
+    core/rpc/field_count.h
+    core/rpc/rpc_service.h
+    core/rpc/server_calls.h
+    core/system/last_backup.h
   DEPS
     absl::statusor
     flotilla::base
-    flotilla::base_tls
     flotilla::node
     flotilla::proto_kv
     flotilla::server_codec
-    flotilla::server_config
     flotilla::server_gateway
     flotilla::server_redis
     flotilla::server_watch
@@ -491,22 +380,151 @@ flotilla_library(server
     flotilla::proto_debug
     flotilla::proto_google_rpc
     flotilla::proto_health
-    flotilla::proto_peer
     flotilla::proto_snapshot
     flotilla::proto_upgrade
     flotilla::proto_watch
     flotilla::proto_reflection
-    flotilla::proto_relay
-    flotilla::proto_report
-    flotilla::server_console
     # Whole, because the descriptors of files without messages are only looked up by name.
     $<LINK_LIBRARY:WHOLE_ARCHIVE,flotilla::proto_cluster_service>
     $<LINK_LIBRARY:WHOLE_ARCHIVE,flotilla::proto_kv_service>
     $<LINK_LIBRARY:WHOLE_ARCHIVE,flotilla::proto_lease_service>
     nlohmann_json::nlohmann_json
+)
+
+# The process: sockets, TLS, threads, and the transport between nodes.
+flotilla_library(server
+  SOURCES
+    node_disks.cc
+    node_host.cc
+    node_options.cc
+    ports.cc
+    start_checks.cc
+    network/peer_relay.cc
+    network/redis_endpoint.cc
+    network/console/console_page.cc
+    network/console/console_routes.cc
+    network/console/reporter.cc
+    network/console/survey.cc
+    network/http/health_pages.cc
+    network/http/http_body.cc
+    network/http/http_connection.cc
+    network/http/http_endpoint.cc
+    network/http/metrics_page.cc
+    network/http/status_board.cc
+    network/http/wait_log.cc
+    network/peer/grpc_peer_transport.cc
+    network/peer/lasting_names.cc
+    network/peer/peer_dialer.cc
+    network/peer/peer_identity.cc
+    network/peer/peer_link.cc
+    network/peer/peer_names.cc
+    network/peer/peer_service.cc
+    network/peer/peer_stream.cc
+    network/peer/send_queue.cc
+    network/peer/send_window.cc
+    network/rpc/connection_input.cc
+    network/rpc/grpc_loop.cc
+    network/rpc/input_watch.cc
+    network/rpc/stream_window.cc
+    network/sockets/bound_sockets.cc
+    network/sockets/certificate.cc
+    network/sockets/certificate_watch.cc
+    network/sockets/client_socket.cc
+    network/sockets/credentials.cc
+    network/sockets/grpc_calls.cc
+    network/sockets/grpc_endpoint.cc
+    network/sockets/grpc_handshakes.cc
+    network/sockets/listener.cc
+    process/crash_handler.cc
+    process/descriptor_budget.cc
+    process/failure.cc
+    process/huge_pages.cc
+    process/memory_trimmer.cc
+    process/process_stats.cc
+    process/resource_monitor.cc
+    process/signals.cc
+    process/version.cc
+    process/logging/audit_log.cc
+    process/logging/json_logger.cc
+    process/logging/log_writer.cc
+    process/logging/recent_events.cc
+    process/logging/repeated_events.cc
+    process/logging/stage_log.cc
+  HEADERS
+    node_disks.h
+    node_host.h
+    node_options.h
+    ports.h
+    start_checks.h
+    network/peer_relay.h
+    network/redis_endpoint.h
+    network/console/console_page.h
+    network/console/console_routes.h
+    network/console/reporter.h
+    network/console/survey.h
+    network/http/health_pages.h
+    network/http/http_body.h
+    network/http/http_connection.h
+    network/http/http_endpoint.h
+    network/http/metrics_page.h
+    network/http/status_board.h
+    network/http/wait_log.h
+    network/peer/grpc_peer_transport.h
+    network/peer/lasting_names.h
+    network/peer/peer_dialer.h
+    network/peer/peer_environment.h
+    network/peer/peer_identity.h
+    network/peer/peer_link.h
+    network/peer/peer_names.h
+    network/peer/peer_service.h
+    network/peer/peer_stream.h
+    network/peer/send_queue.h
+    network/peer/send_window.h
+    network/rpc/connection_input.h
+    network/rpc/grpc_loop.h
+    network/rpc/input_watch.h
+    network/rpc/outstanding.h
+    network/rpc/stream_window.h
+    network/sockets/bound_sockets.h
+    network/sockets/certificate.h
+    network/sockets/certificate_watch.h
+    network/sockets/client_socket.h
+    network/sockets/credentials.h
+    network/sockets/descriptor.h
+    network/sockets/grpc_calls.h
+    network/sockets/grpc_endpoint.h
+    network/sockets/grpc_handshakes.h
+    network/sockets/listener.h
+    process/crash_handler.h
+    process/descriptor_budget.h
+    process/failure.h
+    process/huge_pages.h
+    process/memory_trimmer.h
+    process/process_stats.h
+    process/resource_monitor.h
+    process/signals.h
+    process/version.h
+    process/logging/audit_log.h
+    process/logging/json_logger.h
+    process/logging/log_queue.h
+    process/logging/log_writer.h
+    process/logging/recent_events.h
+    process/logging/repeated_events.h
+    process/logging/stage_log.h
+  DEPS
+    flotilla::base_tls
+    flotilla::server_config
+    flotilla::server_core
+  PRIVATE_DEPS
+    absl::strings
+    flotilla::proto_peer
+    flotilla::proto_relay
+    flotilla::proto_report
+    flotilla::server_console
+    nlohmann_json::nlohmann_json
     OpenSSL::SSL
 )
-# See rpc/stream_window.h. Nothing in the program calls this function, only gRPC's library does.
+# See network/rpc/stream_window.h. Only gRPC's library calls this function.
 set(symbol _ZNK9grpc_core6chttp217StreamFlowControl19DesiredAnnounceSizeEv)
 target_link_options(flotilla_server INTERFACE
   LINKER:--undefined=${symbol},--export-dynamic-symbol=${symbol})

@@ -11,10 +11,10 @@
 #include "base/posix/posix_clock.h"
 #include "base/status_macros.h"
 #include "server/config/configuration.h"
-#include "server/logging/json_logger.h"
 #include "server/node_host.h"
 #include "server/process/crash_handler.h"
 #include "server/process/failure.h"
+#include "server/process/logging/json_logger.h"
 #include "server/process/signals.h"
 #include "server/process/version.h"
 #include "server/start_checks.h"
@@ -56,7 +56,7 @@ void LogMemory(const Configuration& configuration, Logger& logger) {
   const ServerOptions& options = configuration.options;
   logger.Info("memory_budget", {{"bytes", options.memory.bytes},
                                 {"cache_bytes", options.engine_cache_bytes.bytes},
-                                {"memtable_bytes", options.engine_memtable_bytes.bytes}});
+                                {"memtable_bytes", options.node.memtable_budget_bytes}});
   for (const std::string& why : configuration.memory_warnings) {
     logger.Warning("memory_overcommitted", {{"why", why}});
   }
@@ -79,12 +79,13 @@ void WarnOfTests(const ServerOptions& options, Logger& logger) {
 Failure FailureOf(const ServerOptions& options, const absl::Status& why) {
   const std::string reason(StdView(why.message()));
   if (absl::IsFailedPrecondition(why)) {
-    return {.code = ExitCode::kDataFolder,
-            .what = "the cluster rejects this node with the data directory " + options.data_dir,
-            .why = reason,
-            .remedy =
-                "check --data-dir, --node-id and --join, and that the right disk is mounted; keep "
-                "the data directory, and see docs/troubleshooting.md"};
+    return {
+        .code = ExitCode::kDataDir,
+        .what = "the cluster rejects this node with the data directory " + options.node.data_dir,
+        .why = reason,
+        .remedy =
+            "check --data-dir, --node-id and --join, and that the right disk is mounted; keep "
+            "the data directory, and see docs/troubleshooting.md"};
   }
   return {.code = ExitCode::kFatal,
           .what = "the node has stopped after a fatal error",
@@ -103,7 +104,7 @@ Failure FailureOf(const ServerOptions& options, const absl::Status& why) {
   JsonLogger logger(clock, NodeId(options.node_id), options.log_level, STDERR_FILENO);
   InstallCrashHandler(logger);
   StopSignals signals(options.stop_timeout + kStopGrace, logger);
-  logger.Info("starting", {{"version", Version()}, {"data_dir", options.data_dir}});
+  logger.Info("starting", {{"version", Version()}, {"data_dir", options.node.data_dir}});
   LogMemory(configuration, logger);
   WarnWhenOpen(options, logger);
   WarnOfTests(options, logger);

@@ -7,7 +7,7 @@ namespace flotilla::server {
 namespace {
 
 // `no_fsync` disables the reserve. The reserve file would survive the loss of all data, and alone
-// in the folder it would look like another program's file.
+// in the directory it would look like another program's file.
 uint64_t ReserveOf(const ServerOptions& options) {
   return options.breakage.no_fsync ? 0 : ReserveBytesOf(options);
 }
@@ -15,23 +15,23 @@ uint64_t ReserveOf(const ServerOptions& options) {
 }  // namespace
 
 NodeDisks::NodeDisks(const ServerOptions& options, int first_descriptor)
-    : folder_(options.data_dir),
-      reserved_(files_, JoinPath(options.data_dir, "RESERVE"), ReserveOf(options)) {
+    : dir_(options.node.data_dir),
+      reserved_(files_, JoinPath(options.node.data_dir, "RESERVE"), ReserveOf(options)) {
   files_.TakeDescriptorsFrom(first_descriptor);
-  if (options.lose_unsynced) top_ = &forgetful_.emplace(*top_, options.data_dir);
+  if (options.lose_unsynced) top_ = &forgetful_.emplace(*top_, options.node.data_dir);
   // This layer swallows syncs above the forgetful one, which then loses the data as unsynced.
   if (options.breakage.no_fsync) top_ = &never_syncing_.emplace(*top_);
 }
 
 absl::Status NodeDisks::CleanUp() {
   if (forgetful_.has_value()) return absl::OkStatus();  // That layer cleans up itself.
-  return storage::ForgetfulTree::RemoveAttic(files_, folder_);
+  return storage::ForgetfulTree::RemoveAttic(files_, dir_);
 }
 
 void NodeDisks::MakePrivate(Logger& logger) const {
-  // The folder itself may be another user's, as the root of a volume often is.
-  for (const std::string& path : {folder_, JoinPath(folder_, "log"), JoinPath(folder_, "shards"),
-                                  JoinPath(folder_, "ACCESS")}) {
+  // The directory itself may be another user's, as the root of a volume often is.
+  for (const std::string& path :
+       {dir_, JoinPath(dir_, "log"), JoinPath(dir_, "shards"), JoinPath(dir_, "ACCESS")}) {
     const absl::StatusOr<bool> closed = CloseToOthers(path);
     if (!closed.ok()) {
       logger.Warning("data_folder_exposed", {{"error", StdView(closed.status().message())}});

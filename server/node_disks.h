@@ -22,19 +22,19 @@ class NodeDisks {
   // Files take descriptors from `first_descriptor` on.
   NodeDisks(const ServerOptions& options, int first_descriptor);
 
-  // Removes the files that an earlier run with `lose_unsynced` left in the data folder. It blocks,
-  // and must run before anything is opened.
+  // Removes the files that an earlier run with `lose_unsynced` left in the data directory. It
+  // blocks, and must run before anything is opened.
   absl::Status CleanUp();
 
-  // Closes a data folder that an earlier release or its creator left open to all users. Call it
-  // once the folder is known to be this node's.
+  // Closes a data directory that an earlier release or its creator left open to all users. Call it
+  // once the directory is known to be this node's.
   void MakePrivate(Logger& logger) const;
 
   // All that the node writes goes through this one. Thread-safe.
   Disk& top() { return *top_; }
 
  private:
-  const std::string folder_;
+  const std::string dir_;
   PosixDisk files_;
   storage::ReservedDisk reserved_;
   std::optional<storage::ForgetfulDisk> forgetful_;

@@ -9,8 +9,8 @@
 #include "base/clock.h"
 #include "base/metrics.h"
 #include "server/config/server_options.h"
-#include "server/logging/json_logger.h"
 #include "server/process/failure.h"
+#include "server/process/logging/json_logger.h"
 
 namespace flotilla::server {
 
@@ -20,9 +20,9 @@ class NodeHost {
   // thread.
   using OnFatal = std::function<void(const absl::Status&)>;
 
-  // Binds all ports, then opens the data folder (blocking), then serves. `options` are valid. On
-  // failure returns null, has changed nothing but perhaps created an empty folder, and says why in
-  // `failure`. Logger and clock outlive the host.
+  // Binds all ports, then opens the data directory (blocking), then serves. `options` are valid. On
+  // failure returns null, has changed nothing but perhaps created an empty directory, and says why
+  // in `failure`. Logger and clock outlive the host.
   static std::unique_ptr<NodeHost> Start(const ServerOptions& options, Clock& clock,
                                          JsonLogger& logger, OnFatal on_fatal, Failure* failure);
   virtual ~NodeHost() = default;

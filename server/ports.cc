@@ -5,7 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/status_macros.h"
-#include "server/redis_endpoint.h"
+#include "server/network/redis_endpoint.h"
 
 namespace flotilla::server {
 namespace {
@@ -41,7 +41,7 @@ std::optional<Failure> BindRedisCluster(const Listener::Options& listener_option
   Address& second = options->listen_redis_cluster;
   const bool is_asked = !second.empty();
   const bool is_local = IsLoopback(first) && options->advertise_redis.empty();
-  if (!is_asked && (!is_local || options->redis_redirect)) return std::nullopt;
+  if (!is_asked && (!is_local || options->core.redis_redirect)) return std::nullopt;
   auto listener = Listener::Listen(
       is_asked ? second : Address{first.host, ClusterPortFor(first.port)}, listener_options);
   if (!listener.ok() && is_asked) return CannotListen("redis-cluster", listener.status());

@@ -1,5 +1,5 @@
 // The ports of a node, bound before anything else happens, so that a port in use is found out
-// before the data folder is touched.
+// before the data directory is touched.
 #ifndef FLOTILLA_SERVER_PORTS_H_
 #define FLOTILLA_SERVER_PORTS_H_
 
@@ -9,7 +9,7 @@
 #include "base/logger.h"
 #include "base/metrics.h"
 #include "server/config/server_options.h"
-#include "server/net/listener.h"
+#include "server/network/sockets/listener.h"
 #include "server/process/descriptor_budget.h"
 #include "server/process/failure.h"
 

@@ -16,7 +16,7 @@
 #include "base/status_macros.h"
 #include "openssl/ssl.h"
 #include "openssl/x509v3.h"
-#include "server/net/certificate_watch.h"
+#include "server/network/sockets/certificate_watch.h"
 #include "server/process/descriptor_budget.h"
 
 namespace flotilla::server {
@@ -87,7 +87,7 @@ std::vector<Failure> UncertifiedHosts(const ServerOptions& options,
 bool AuditsOutsideDataDir(const ServerOptions& options) {
   const std::filesystem::path file(options.audit_file);
   return !file.empty() &&
-         file.lexically_normal() != (options.data_dir / file.filename()).lexically_normal();
+         file.lexically_normal() != (options.node.data_dir / file.filename()).lexically_normal();
 }
 
 Failure CannotAudit(const absl::Status& why) {

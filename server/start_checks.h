@@ -8,7 +8,7 @@
 
 #include "absl/status/status.h"
 #include "server/config/server_options.h"
-#include "server/net/certificate.h"
+#include "server/network/sockets/certificate.h"
 #include "server/process/failure.h"
 
 namespace flotilla::server {

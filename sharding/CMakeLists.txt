@@ -1,11 +1,11 @@
 flotilla_library(sharding
   SOURCES
-    arc_cover.cc
+    slot_cover.cc
     page_token.cc
     scan_merge.cc
     session_window.cc
     slot.cc
-    slot_ring.cc
+    slot_owners.cc
   PROGRAM_SOURCES
     cluster_settings.cc
     node_record.cc
@@ -29,7 +29,7 @@ flotilla_library(sharding
     planner/shard_split.cc
     planner/share_balance.cc
   HEADERS
-    arc_cover.h
+    slot_cover.h
     cluster_settings.h
     node_record.h
     page_token.h
@@ -42,7 +42,7 @@ flotilla_library(sharding
     shard_map.h
     shard_map_codec.h
     slot.h
-    slot_ring.h
+    slot_owners.h
     planner/cluster_view.h
     planner/fair_share.h
     planner/level_balance.h

@@ -2,16 +2,14 @@
 
 #include <algorithm>
 
-#include "base/coding.h"
-#include "base/status_macros.h"
+#include "base/field_codec.h"
 #include "sharding/slot.h"
 
 namespace flotilla::sharding {
 
 namespace {
 
-constexpr uint8_t kSettingsKind = 'Z';
-constexpr uint8_t kSettingsVersion = 1;
+constexpr RecordFormat kSettingsFormat{'Z', 1, "cluster settings"};
 
 // Shards never merge, so a slip such as 256 for 256MiB would split the cluster to its limit for
 // good.
@@ -59,53 +57,18 @@ absl::Status SettingsChange::Check(const ClusterSettings& in_effect) const {
 }
 
 ClusterSettings SettingsChange::AppliedTo(ClusterSettings settings) const {
-  const auto take = [](const auto& changed, auto& value) {
-    if (changed.has_value()) value = *changed;
-  };
-  take(replicas, settings.replicas);
-  take(max_key_bytes, settings.max_key_bytes);
-  take(max_value_bytes, settings.max_value_bytes);
-  take(max_command_bytes, settings.max_command_bytes);
-  take(leader_zone, settings.leader_zone);
-  take(split_bytes, settings.split_bytes);
-  take(split_load, settings.split_load);
-  take(min_shards_per_node, settings.min_shards_per_node);
-  take(max_shards_per_node, settings.max_shards_per_node);
+#define FLOTILLA_SETTING(field, kind, option, help) settings.field = field.value_or(settings.field);
+  FLOTILLA_CLUSTER_SETTINGS(FLOTILLA_SETTING)
+#undef FLOTILLA_SETTING
   return settings;
 }
 
 std::string EncodeClusterSettings(const ClusterSettings& settings) {
-  std::string out;
-  PutFormatHeader(out, kSettingsKind, kSettingsVersion);
-  PutVarint(out, settings.replicas);
-  PutVarint(out, settings.max_key_bytes);
-  PutVarint(out, settings.max_value_bytes);
-  PutVarint(out, settings.max_command_bytes);
-  PutString(out, settings.leader_zone);
-  PutVarint(out, settings.split_bytes);
-  PutVarint(out, settings.split_load);
-  PutVarint(out, settings.min_shards_per_node);
-  PutVarint(out, settings.max_shards_per_node);
-  return out;
+  return kSettingsFormat.Encode(settings);
 }
 
 absl::StatusOr<ClusterSettings> DecodeClusterSettings(std::string_view bytes) {
-  Decoder in(bytes);
-  FLOTILLA_RETURN_IF_ERROR(
-      ReadFormatHeader(in, kSettingsKind, kSettingsVersion, "cluster settings"));
-  // Designated initialisers evaluate in order.
-  ClusterSettings settings{.replicas = in.Varint(),
-                           .max_key_bytes = in.Varint(),
-                           .max_value_bytes = in.Varint(),
-                           .max_command_bytes = in.Varint(),
-                           .leader_zone = std::string(in.String()),
-                           .split_bytes = in.Varint(),
-                           .split_load = in.Varint(),
-                           .min_shards_per_node = in.Varint(),
-                           .max_shards_per_node = in.Varint()};
-  if (settings.replicas > kMaxReplicas) in.Fail();
-  FLOTILLA_RETURN_IF_ERROR(in.Finish("cluster settings"));
-  return settings;
+  return kSettingsFormat.Decode<ClusterSettings>(bytes);
 }
 
 }  // namespace flotilla::sharding

@@ -1,4 +1,4 @@
-// The settings that belong to a whole cluster. The directory stores them, and an operator can
+// The settings that belong to a whole cluster. The metadata shard stores them, and an operator can
 // change them while the cluster serves
 // (docs/decisions/0042-cluster-settings-and-automatic-splits.md).
 #ifndef FLOTILLA_SHARDING_CLUSTER_SETTINGS_H_
@@ -11,6 +11,25 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+
+// Calls X(field, kind, option, help) for each setting, in the order in which the CLI shows them.
+// The field has the same name in ClusterSettings, in the public struct and in the protobuf message.
+// Only a macro can name that message's accessors.
+#define FLOTILLA_CLUSTER_SETTINGS(X)                                                          \
+  X(replicas, number, "replicas", "The number of replicas of each shard, from 1 to 9")        \
+  X(leader_zone, zone, "leader-zone",                                                         \
+    "Keep the leaders of all shards in this zone; '' means any zone")                         \
+  X(max_key_bytes, size, "max-key-size", "Raise the limit for a key, up to 4KiB")             \
+  X(max_value_bytes, size, "max-value-size", "Raise the limit for a value, up to 8MiB")       \
+  X(max_command_bytes, size, "max-command-size",                                              \
+    "Raise the limit for a write with all its values, up to 8MiB")                            \
+  X(split_bytes, size, "split-size", "Split shards that are larger than this; 0 disables it") \
+  X(split_load, number, "split-load",                                                         \
+    "Split hot shards above this many requests per second; 0 disables it")                    \
+  X(min_shards_per_node, number, "min-shards-per-node",                                       \
+    "Split shards until there are this many for each node")                                   \
+  X(max_shards_per_node, number, "max-shards-per-node",                                       \
+    "Stop splitting by load at this many shards for each node; 0 means no limit")
 
 namespace flotilla::sharding {
 
@@ -39,6 +58,12 @@ struct ClusterSettings {
   uint64_t min_shards_per_node = 0;
   uint64_t max_shards_per_node = 0;
 
+  static void Fields(auto& self, auto& codec) {
+    codec(self.replicas, self.max_key_bytes, self.max_value_bytes, self.max_command_bytes,
+          self.leader_zone, self.split_bytes, self.split_load, self.min_shards_per_node,
+          self.max_shards_per_node);
+    codec.Require(self.replicas <= kMaxReplicas);
+  }
   friend bool operator==(const ClusterSettings&, const ClusterSettings&) = default;
 };
 
@@ -47,15 +72,10 @@ ClusterSettings SettingsOfNewCluster(uint64_t shards, uint64_t nodes);
 
 // New values for some of the settings.
 struct SettingsChange {
-  std::optional<uint64_t> replicas{};
-  std::optional<uint64_t> max_key_bytes{};
-  std::optional<uint64_t> max_value_bytes{};
-  std::optional<uint64_t> max_command_bytes{};
-  std::optional<std::string> leader_zone{};
-  std::optional<uint64_t> split_bytes{};
-  std::optional<uint64_t> split_load{};
-  std::optional<uint64_t> min_shards_per_node{};
-  std::optional<uint64_t> max_shards_per_node{};
+#define FLOTILLA_SETTING(field, kind, option, help) \
+  std::optional<decltype(ClusterSettings::field)> field{};
+  FLOTILLA_CLUSTER_SETTINGS(FLOTILLA_SETTING)
+#undef FLOTILLA_SETTING
 
   bool empty() const { return *this == SettingsChange(); }
   // kInvalidArgument: a value is out of range, or would lower one of the size limits `in_effect`.

@@ -1,5 +1,5 @@
-// A node as the directory knows it: registered when it first reports, kept while it is away, so
-// that whoever plans knows what it held and whoever dials knows where it was.
+// A node as the metadata shard knows it: registered when it first reports, kept while it is away,
+// so that whoever plans knows what it held and whoever dials knows where it was.
 #ifndef FLOTILLA_SHARDING_NODE_RECORD_H_
 #define FLOTILLA_SHARDING_NODE_RECORD_H_
 

@@ -4,46 +4,50 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/limit.h"
 
 namespace flotilla::sharding {
 namespace {
 
-bool IsOf(const std::vector<Arc>& arcs, const std::string& key) {
+bool IsOf(const std::vector<SlotRange>& slot_ranges, const std::string& key) {
   const Slot slot = SlotOf(key);
-  return std::any_of(arcs.begin(), arcs.end(), [&](const Arc& arc) { return arc.Contains(slot); });
+  return std::any_of(slot_ranges.begin(), slot_ranges.end(),
+                     [&](const SlotRange& slot_range) { return slot_range.Contains(slot); });
 }
 
 }  // namespace
 
 PageLimits ShareOf(const PageLimits& page, size_t shards) {
-  constexpr PageLimits kLeast{.rows = 16, .bytes = 16 << 10};
+  FLOTILLA_LIMIT(uint64_t, kLeastRows, 16, 1);
+  FLOTILLA_LIMIT(uint64_t, kLeastBytes, 16 << 10, 1);
   if (shards <= 1) return page;
   const auto share = [shards](uint64_t whole, uint64_t least) {
     return std::min(whole, std::max(least, whole / shards * 3 / 2));
   };
-  return {.rows = share(page.rows, kLeast.rows), .bytes = share(page.bytes, kLeast.bytes)};
+  return {.rows = share(page.rows, kLeastRows), .bytes = share(page.bytes, kLeastBytes)};
 }
 
 ScanMerge::ScanMerge(ScanBounds bounds, bool count_only, PageLimits limits)
     : count_only_(count_only),
       limits_(limits),
       range_(std::move(bounds)),
-      without_keys_(ArcCover::WithoutKeys(range_.from, range_.to)),
+      without_keys_(SlotCover::WithoutKeys(range_.from, range_.to)),
       cover_(without_keys_) {}
 
-void ScanMerge::Take(const Arc& slots, const ScanBounds& asked, ShardPage page) {
-  const std::optional<Arc> arc = Overlap(slots, page.arc);
-  if (!arc.has_value()) return;
+void ScanMerge::Take(const SlotRange& slots, const ScanBounds& asked, ShardPage page) {
+  const std::optional<SlotRange> slot_range = Overlap(slots, page.slot_range);
+  if (!slot_range.has_value()) return;
   Taken taken;
   taken.reach = page.resume_key.value_or(asked.reverse ? asked.from : asked.to);
-  taken.arcs = cover_.Add(*arc);
+  taken.slot_ranges = cover_.Add(*slot_range);
   taken.page = std::move(page);
   if (EndsBefore(taken.reach)) {
     ends_early_ = true;
     Bound() = taken.reach;
   }
   // Of a count that is of other slots as well nobody can tell how much is of these.
-  if (count_only_ && taken.arcs != std::vector<Arc>{*arc}) taken.arcs.clear();
+  if (count_only_ && taken.slot_ranges != std::vector<SlotRange>{*slot_range})
+    taken.slot_ranges.clear();
   pages_.push_back(std::move(taken));
   if (count_only_) DropOtherCounts();
 }
@@ -54,11 +58,12 @@ bool ScanMerge::EndsBefore(const std::string& reach) const {
 }
 
 void ScanMerge::DropOtherCounts() {
-  std::erase_if(
-      pages_, [this](const Taken& taken) { return taken.arcs.empty() || taken.reach != Bound(); });
+  std::erase_if(pages_, [this](const Taken& taken) {
+    return taken.slot_ranges.empty() || taken.reach != Bound();
+  });
   cover_ = without_keys_;
   for (const Taken& taken : pages_) {
-    for (const Arc& arc : taken.arcs) cover_.Add(arc);
+    for (const SlotRange& slot_range : taken.slot_ranges) cover_.Add(slot_range);
   }
 }
 
@@ -84,7 +89,7 @@ std::vector<ScanRow> ScanMerge::AllRows() {
   std::vector<ScanRow> rows;
   for (Taken& taken : pages_) {
     for (ScanRow& row : taken.page.rows) {
-      if (IsInRange(row.key) && IsOf(taken.arcs, row.key)) rows.push_back(std::move(row));
+      if (IsInRange(row.key) && IsOf(taken.slot_ranges, row.key)) rows.push_back(std::move(row));
     }
   }
   return rows;

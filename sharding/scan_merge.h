@@ -18,8 +18,8 @@
 #include <string>
 #include <vector>
 
-#include "sharding/arc_cover.h"
 #include "sharding/slot.h"
+#include "sharding/slot_cover.h"
 
 namespace flotilla::sharding {
 
@@ -56,7 +56,7 @@ class ScanMerge {
   // What one shard answered.
   struct ShardPage {
     // That it owned in the state that it read.
-    Arc arc;
+    SlotRange slot_range;
     std::vector<ScanRow> rows;  // in scan order
     uint64_t count = 0;         // instead of rows
     // Where it goes on, as kv::ReadResult says it; none: it came to the end of the range.
@@ -73,18 +73,18 @@ class ScanMerge {
 
   // The slots to ask for, without those that no key of the range can have; none: the page can be
   // merged.
-  std::vector<Arc> Missing() const { return cover_.Missing(); }
+  std::vector<SlotRange> Missing() const { return cover_.Missing(); }
   // In which keys: the page will not go beyond it, and never did where it is smaller than before.
   const ScanBounds& range() const { return range_; }
   // The answer to a question for the keys of `slots` in `asked`, a range() of before.
-  void Take(const Arc& slots, const ScanBounds& asked, ShardPage page);
+  void Take(const SlotRange& slots, const ScanBounds& asked, ShardPage page);
 
   // Once nothing is missing.
   Page Merge();
 
  private:
   struct Taken {
-    std::vector<Arc> arcs;  // whose keys it counts for
+    std::vector<SlotRange> slot_ranges;  // whose keys it counts for
     ShardPage page;
     std::string reach;  // the bound on the far side of its keys
   };
@@ -102,8 +102,8 @@ class ScanMerge {
   const PageLimits limits_;
   ScanBounds range_;
   bool ends_early_ = false;  // not at the end of the range
-  const ArcCover without_keys_;
-  ArcCover cover_;
+  const SlotCover without_keys_;
+  SlotCover cover_;
   std::vector<Taken> pages_;
 };
 

@@ -8,11 +8,13 @@
 #include <cstdint>
 #include <deque>
 
+#include "base/limit.h"
+
 namespace flotilla::sharding {
 
 // A caller sets aside at most this many blocked sessions of a shard, and uses them again later. A
 // new session each time would push those of other callers out of the shard.
-inline constexpr size_t kMaxSpareSessions = 31;
+FLOTILLA_LIMIT(size_t, kMaxSpareSessions, 31, 1);
 
 class SessionWindow {
  public:

@@ -29,8 +29,9 @@ absl::Status ValidateClaim(const ShardClaim& claim) {
   const ShardDescriptor& descriptor = claim.descriptor;
   if (descriptor.shard.is_none()) return Invalid(claim, "no shard has this id");
   if (descriptor.version == 0) return Invalid(claim, "versions start at 1");
-  if (descriptor.arc.last < descriptor.arc.first) return Invalid(claim, "the arc is empty");
-  if (descriptor.arc.last.value >= kSlotCount) return Invalid(claim, "the ring ends before");
+  if (descriptor.slot_range.last < descriptor.slot_range.first)
+    return Invalid(claim, "the arc is empty");
+  if (descriptor.slot_range.last.value >= kSlotCount) return Invalid(claim, "the ring ends before");
   NodeId previous;
   for (const ReplicaPlace& place : claim.configuration.replicas) {
     if (place.node <= previous) return Invalid(claim, "replicas ascend by node, one per node");

@@ -12,11 +12,12 @@ namespace flotilla::sharding {
 
 struct ShardDescriptor {
   ShardId shard;
-  Arc arc;
-  // Increases when the arc changes and when a split is cancelled. A request carries the version
-  // that was used to route it.
+  SlotRange slot_range;
+  // Increases when the slot range changes and when a split is cancelled. A request carries the
+  // version that was used to route it.
   uint64_t version = 1;
 
+  static void Fields(auto& self, auto& codec) { codec(self.shard, self.slot_range, self.version); }
   friend bool operator==(const ShardDescriptor&, const ShardDescriptor&) = default;
 };
 

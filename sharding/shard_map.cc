@@ -32,7 +32,8 @@ absl::Status ValidateItem(const ShardMapDelta::Item& item, uint64_t version) {
     if (held.version == 0 || held.version > newest.version) {
       return Broken(id, "holds slots by a claim it never made");
     }
-    const bool inside = newest.arc.Contains(held.arc.first) && newest.arc.Contains(held.arc.last);
+    const bool inside = newest.slot_range.Contains(held.slot_range.first) &&
+                        newest.slot_range.Contains(held.slot_range.last);
     if (held.version == newest.version && !inside) return Broken(id, "holds slots outside its arc");
   }
   if (!ValidateClaim(item.shard.claim).ok()) return Broken(id, "has a claim that nobody can make");
@@ -45,7 +46,7 @@ absl::Status ValidateItem(const ShardMapDelta::Item& item, uint64_t version) {
 
 ShardId IdOf(const ShardMapDelta::Item& item) { return item.shard.claim.descriptor.shard; }
 
-void AddHoldings(const SlotRing& ring, ShardMapDelta& delta) {
+void AddHoldings(const SlotOwners& ring, ShardMapDelta& delta) {
   if (delta.items.empty()) return;
   for (const Holding& held : ring.holdings()) {
     const auto item = std::ranges::lower_bound(delta.items, held.shard, {}, IdOf);
@@ -93,17 +94,17 @@ void MergeCounters(const ShardClaim& claim, MappedShard& known) {
 }
 
 absl::StatusOr<bool> MergeClaim(const ShardClaim& claim, MappedShard& known) {
-  FLOTILLA_ASSIGN_OR_RETURN(const bool arc, MergeDescriptor(claim, known.claim));
+  FLOTILLA_ASSIGN_OR_RETURN(const bool slot_range, MergeDescriptor(claim, known.claim));
   FLOTILLA_ASSIGN_OR_RETURN(const bool members, MergeConfiguration(claim, known.claim));
   FLOTILLA_ASSIGN_OR_RETURN(const bool leader, MergeLeader(claim, known.claim));
   MergeCounters(claim, known);
-  return arc || members || leader;
+  return slot_range || members || leader;
 }
 
 // What claims make of a map, beside it, so that a contradiction in the last one undoes all.
 class Merger {
  public:
-  Merger(const Shards& shards, const SlotRing& ring) : shards_(shards), ring_(ring) {}
+  Merger(const Shards& shards, const SlotOwners& ring) : shards_(shards), ring_(ring) {}
 
   // Returns what the claims make visible in a map of `version`.
   absl::StatusOr<ShardMapDelta> Changes(std::span<const ShardClaim> claims, uint64_t version) {
@@ -125,7 +126,7 @@ class Merger {
     return delta;
   }
 
-  void Commit(Shards& shards, SlotRing& ring) && {
+  void Commit(Shards& shards, SlotOwners& ring) && {
     for (auto& [shard, merged] : touched_) shards[shard] = std::move(merged);
     ring = std::move(ring_);
   }
@@ -151,14 +152,14 @@ class Merger {
       if (known != shards_.end()) {
         touched->second = known->second;
       } else {
-        touched->second.claim.descriptor = {.shard = shard, .arc = {}, .version = 0};
+        touched->second.claim.descriptor = {.shard = shard, .slot_range = {}, .version = 0};
       }
     }
     return touched->second;
   }
 
   const Shards& shards_;
-  SlotRing ring_;
+  SlotOwners ring_;
   Shards touched_;
   std::set<ShardId> visible_;
 };
@@ -205,8 +206,9 @@ absl::Status ShardMap::Apply(const ShardMapDelta& delta) {
     for (const ShardMapDelta::Item& item : delta.items) {
       holdings.insert(holdings.end(), item.holdings.begin(), item.holdings.end());
     }
-    FLOTILLA_ASSIGN_OR_RETURN(SlotRing ring, SlotRing::Of(std::move(holdings)));
-    if (IsFounded() && !ring.IsCovered()) return absl::DataLossError("the delta leaves slots out");
+    FLOTILLA_ASSIGN_OR_RETURN(SlotOwners ring, SlotOwners::Of(std::move(holdings)));
+    if (IsBootstrapped() && !ring.IsCovered())
+      return absl::DataLossError("the delta leaves slots out");
     ring_ = std::move(ring);
   }
   for (const ShardMapDelta::Item& item : delta.items) shards_[IdOf(item)] = item.shard;
@@ -219,7 +221,7 @@ absl::Status ShardMap::Apply(const ShardMapDelta& delta) {
 bool ShardMap::KeepsRing(const ShardMapDelta& delta) const {
   const bool one_holding_each = ring_.holdings().size() == shards_.size();
   return one_holding_each && std::ranges::all_of(delta.items, [this](const auto& item) {
-           const Holding* const held = ring_.Find(item.holdings.front().arc.first);
+           const Holding* const held = ring_.Find(item.holdings.front().slot_range.first);
            return held != nullptr && item.holdings.size() == 1 && *held == item.holdings.front();
          });
 }

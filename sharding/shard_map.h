@@ -1,7 +1,7 @@
 // The shard map: which shard owns each slot, where its replicas are and which one leads. The
-// directory stores the map, and nodes cache copies that they update with deltas. The map is not
-// authoritative. It merges the shards' claims (shard_claim.h) and keeps the newest value of each
-// part, so late and duplicate claims are harmless.
+// metadata shard stores the map, and nodes cache copies that they update with deltas. The map is
+// not authoritative. It merges the shards' claims (shard_claim.h) and keeps the newest value of
+// each part, so late and duplicate claims are harmless.
 //
 // A value; not thread-safe.
 #ifndef FLOTILLA_SHARDING_SHARD_MAP_H_
@@ -16,13 +16,13 @@
 #include "absl/status/statusor.h"
 #include "base/ids.h"
 #include "sharding/shard_claim.h"
-#include "sharding/slot_ring.h"
+#include "sharding/slot_owners.h"
 
 namespace flotilla::sharding {
 
 // Identifies the claim that a shard's counters came from. A greater stamp is newer.
 struct CountersStamp {
-  uint64_t version = 0;  // of the arc that they were measured on
+  uint64_t version = 0;  // of the slot range that they were measured on
   Term term;
   uint64_t report = 0;
 
@@ -36,7 +36,7 @@ struct MappedShard {
   // The map's version when this shard last changed visibly. At most the map's own.
   uint64_t changed = 0;
 
-  // Whether the counters were measured on the current arc, that is, after the last split.
+  // Whether the counters were measured on the current slot range, that is, after the last split.
   bool IsMeasured() const {
     return claim.counters.report > 0 && counters_stamp.version == claim.descriptor.version;
   }
@@ -89,13 +89,13 @@ class ShardMap {
   // Grows with every visible change; 0: nothing is known.
   uint64_t version() const { return version_; }
   // Whether every slot has an owner. Once true, it stays true.
-  bool IsFounded() const { return ring_.IsCovered(); }
+  bool IsBootstrapped() const { return ring_.IsCovered(); }
   const std::map<ShardId, MappedShard>& shards() const { return shards_; }
-  const SlotRing& ring() const { return ring_; }
+  const SlotOwners& ring() const { return ring_; }
 
   // Checks the invariants, and returns kDataLoss naming a broken one:
   //   - Every holding belongs to a known shard, and its version is at most that shard's.
-  //   - A holding of a shard's current version lies within the shard's arc.
+  //   - A holding of a shard's current version lies within the shard's slot range.
   //   - Every shard holds a slot, has a valid claim, and has `changed` <= version().
   absl::Status Validate() const;
 
@@ -107,7 +107,7 @@ class ShardMap {
 
   uint64_t version_ = 0;
   std::map<ShardId, MappedShard> shards_;
-  SlotRing ring_;
+  SlotOwners ring_;
 };
 
 }  // namespace flotilla::sharding

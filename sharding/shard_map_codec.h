@@ -7,14 +7,9 @@
 #include <string_view>
 
 #include "absl/status/statusor.h"
-#include "base/coding.h"
 #include "sharding/shard_map.h"
 
 namespace flotilla::sharding {
-
-// A claim inside a larger record, without a format header.
-void PutShardClaim(std::string& out, const ShardClaim& claim);
-ShardClaim TakeShardClaim(Decoder& in);
 
 std::string EncodeShardMapDelta(const ShardMapDelta& delta);
 // kDataLoss for what is no delta, kUnimplemented for a newer format. Whether the items fit together

@@ -15,6 +15,7 @@ inline constexpr uint32_t kSlotCount = 16384;
 // A position on the ring, in [0, kSlotCount).
 struct Slot {
   uint16_t value = 0;
+  static void Fields(auto& self, auto& codec) { codec(self.value); }
   friend auto operator<=>(Slot, Slot) = default;
 };
 
@@ -34,15 +35,19 @@ Slot SlotOf(std::string_view key);
 std::optional<Slot> SlotOfRange(std::string_view from, std::string_view to);
 
 // A contiguous range of slots, both ends included; never empty.
-struct Arc {
+struct SlotRange {
   Slot first{0};
   Slot last{kSlotCount - 1};
 
-  bool IsWholeRing() const { return first.value == 0 && last.value == kSlotCount - 1; }
+  bool HasAllSlots() const { return first.value == 0 && last.value == kSlotCount - 1; }
   bool Contains(Slot slot) const { return first <= slot && slot <= last; }
-  // Whether a split just before `slot` leaves two non-empty arcs.
+  // Whether a split just before `slot` leaves two non-empty slot ranges.
   bool IsCutBy(Slot slot) const { return first < slot && slot <= last; }
-  friend bool operator==(const Arc&, const Arc&) = default;
+  static void Fields(auto& self, auto& codec) {
+    codec(self.first, self.last);
+    codec.Require(self.first <= self.last && self.last.value < kSlotCount);
+  }
+  friend bool operator==(const SlotRange&, const SlotRange&) = default;
 };
 
 }  // namespace flotilla::sharding

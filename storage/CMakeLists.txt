@@ -1,6 +1,6 @@
 flotilla_library(storage
   SOURCES
-    durable_folder.cc
+    durable_dir.cc
     disks/forgetful_disk.cc
     disks/forgetful_tree.cc
     disks/never_syncing_disk.cc
@@ -46,7 +46,7 @@ flotilla_library(storage
     wal/log_write_job.cc
     wal/log_writer.cc
   HEADERS
-    durable_folder.h
+    durable_dir.h
     empty_row_iterator.h
     engine.h
     format_kinds.h
@@ -65,6 +65,7 @@ flotilla_library(storage
     leveldb/leveldb_env.h
     leveldb/leveldb_files.h
     leveldb/leveldb_garbage.h
+    leveldb/leveldb_layouts.h
     leveldb/leveldb_manifest.h
     leveldb/leveldb_overrides.h
     leveldb/leveldb_reader.h
@@ -105,13 +106,18 @@ flotilla_library(storage
     snappy
 )
 
-# See leveldb/leveldb_overrides.h. --undefined makes the order of the archives irrelevant.
-foreach(symbol
-    _ZN7leveldb10Compaction17IsBaseLevelForKeyERKNS_5SliceE
-    _ZN7leveldb6crc32c6ExtendEjPKcm
-    _ZN7leveldb7Version11UpdateStatsERKNS0_8GetStatsE
-    _ZN7leveldb18NewMergingIteratorEPKNS_10ComparatorEPPNS_8IteratorEi
-    _ZN7leveldb19NewTwoLevelIteratorEPNS_8IteratorEPFS1_PvRKNS_11ReadOptionsERKNS_5SliceEES2_S5_)
-  target_link_options(flotilla_storage INTERFACE
-    LINKER:--wrap=${symbol},--undefined=__wrap_${symbol})
-endforeach()
+# Programs that link `target` call its __wrap_SYMBOL in place of each symbol that follows.
+# --undefined makes the order of the archives irrelevant.
+function(flotilla_redirect target)
+  foreach(symbol IN LISTS ARGN)
+    target_link_options(${target} INTERFACE LINKER:--wrap=${symbol},--undefined=__wrap_${symbol})
+  endforeach()
+endfunction()
+
+# See leveldb/leveldb_overrides.h.
+flotilla_redirect(flotilla_storage
+  _ZN7leveldb10Compaction17IsBaseLevelForKeyERKNS_5SliceE
+  _ZN7leveldb6crc32c6ExtendEjPKcm
+  _ZN7leveldb7Version11UpdateStatsERKNS0_8GetStatsE
+  _ZN7leveldb18NewMergingIteratorEPKNS_10ComparatorEPPNS_8IteratorEi
+  _ZN7leveldb19NewTwoLevelIteratorEPNS_8IteratorEPFS1_PvRKNS_11ReadOptionsERKNS_5SliceEES2_S5_)

@@ -58,7 +58,7 @@ class StateReader {
   virtual std::unique_ptr<RowIterator> NewUncachedIterator() const { return NewIterator(); }
   // Like Engine::Checkpoint, for a view whose writes are all durable. The copy has exactly the
   // view's rows, and only EngineSource::OpenReadOnly may open it.
-  virtual absl::StatusOr<std::string> SaveTo(Disk& /*disk*/, const std::string& /*folder*/) const {
+  virtual absl::StatusOr<std::string> SaveTo(Disk& /*disk*/, const std::string& /*dir*/) const {
     return absl::UnimplementedError("only the view of an engine can be saved");
   }
 };
@@ -128,7 +128,8 @@ struct EngineStats {
   uint64_t bytes = 0;           // the approximate size of all rows
   uint64_t memtable_bytes = 0;  // written and not yet durable
   int level0_files = 0;
-  bool stalled = false;  // a Write would wait for compaction, so the owner should admit less
+  bool is_behind = false;  // compactions lag, and a flush would add to their work
+  bool stalled = false;    // a Write would wait for compaction, so the owner should admit less
 };
 
 // What some rows take on disk.
@@ -179,14 +180,14 @@ class Engine : public StateReader {
   // The last reported durable point, or else the one found at opening.
   virtual DurablePoint Durable() const = 0;
 
-  // Copies a durable state, at least as new as Durable(), into `folder`, which must be absent or
+  // Copies a durable state, at least as new as Durable(), into `dir`, which must be absent or
   // empty. Writes may go on meanwhile. To include unflushed writes, call Flush and wait for the
   // listener first. Returns the note with which EngineSource opens the copy.
   //
   // A copy may be lost in a crash until it is opened as an engine, which is enough for snapshots.
-  // From then on its contents are durable, but the caller must sync the folder's name and its
-  // parents. After an error other than kAlreadyExists, the folder holds garbage.
-  virtual absl::StatusOr<std::string> Checkpoint(const std::string& folder) = 0;
+  // From then on its contents are durable, but the caller must sync the directory's name and its
+  // parents. After an error other than kAlreadyExists, the directory holds garbage.
+  virtual absl::StatusOr<std::string> Checkpoint(const std::string& dir) = 0;
 
   // These estimate the space of all flushed rows, or of the range that ReclaimSpace(from) would
   // compact. They read a bounded number of rows, and may run beside all other calls.
@@ -207,25 +208,25 @@ class Engine : public StateReader {
   virtual EngineStats Stats() const = 0;
 };
 
-// Opens engines in folders.
+// Opens engines in directories.
 class EngineSource {
  public:
   virtual ~EngineSource() = default;
-  // `note` is the DurablePoint::note that the log holds for this folder, or empty. A missing folder
-  // is created if `create` is set, and is kNotFound otherwise. kDataLoss: the folder is damaged,
-  // and the caller must drop the replica. kUnimplemented: its format is newer. Only one engine at a
-  // time may have a folder open.
-  virtual absl::StatusOr<std::unique_ptr<Engine>> Open(const std::string& folder,
+  // `note` is the DurablePoint::note that the log holds for this directory, or empty. A missing
+  // directory is created if `create` is set, and is kNotFound otherwise. kDataLoss: the directory
+  // is damaged, and the caller must drop the replica. kUnimplemented: its format is newer. Only one
+  // engine at a time may have a directory open.
+  virtual absl::StatusOr<std::unique_ptr<Engine>> Open(const std::string& dir,
                                                        std::string_view note, bool create) = 0;
   // Like Open, for a checkpoint that an engine of this source has just made. A split waits for this
   // call, so it may skip checks of files that were known to be sound when they were copied.
-  virtual absl::StatusOr<std::unique_ptr<Engine>> OpenCopy(const std::string& folder,
+  virtual absl::StatusOr<std::unique_ptr<Engine>> OpenCopy(const std::string& dir,
                                                            std::string_view note) {
-    return Open(folder, note, /*create=*/false);
+    return Open(dir, note, /*create=*/false);
   }
 
-  // Opens a folder that no engine has open, such as a checkpoint, and changes nothing in it.
-  virtual absl::StatusOr<std::unique_ptr<StateReader>> OpenReadOnly(const std::string& folder,
+  // Opens a directory that no engine has open, such as a checkpoint, and changes nothing in it.
+  virtual absl::StatusOr<std::unique_ptr<StateReader>> OpenReadOnly(const std::string& dir,
                                                                     std::string_view note) = 0;
 };
 

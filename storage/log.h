@@ -48,7 +48,7 @@ struct CompactRecord {
   std::string engine_note;  // opaque to the log; given back at recovery (DurablePoint::note)
 };
 
-// Makes the folder named by `generation` the group's state, and discards all its entries. This
+// Makes the directory named by `generation` the group's state, and discards all its entries. This
 // record is the only commit point for installing a snapshot and for creating a replica.
 // Preconditions: `replica` is neither below the lowest allowed id nor suspect.
 struct SnapshotRecord {
@@ -59,12 +59,12 @@ struct SnapshotRecord {
   std::string engine_note;
   // Says where the state came from, and is opaque to the log. It must be empty below cluster
   // version 3.
-  std::string descent{};
+  std::string copy_history{};
 };
 
-// Replaces SnapshotRecord::descent. Preconditions: as for AppendRecord.
-struct DescentRecord {
-  std::string descent;
+// Replaces SnapshotRecord::copy_history. Preconditions: as for AppendRecord.
+struct CopyHistoryRecord {
+  std::string copy_history;
 };
 
 // Forbids this node to run a replica of the group with an id below `lowest_allowed`, and drops the
@@ -78,7 +78,7 @@ struct TombstoneRecord {
 // that it acknowledged. Preconditions: as for AppendRecord.
 struct SuspectRecord {};
 
-using LogRecord = std::variant<AppendRecord, CompactRecord, SnapshotRecord, DescentRecord,
+using LogRecord = std::variant<AppendRecord, CompactRecord, SnapshotRecord, CopyHistoryRecord,
                                TombstoneRecord, SuspectRecord>;
 
 // --- What is found at start. --------------------------------------------------------------------
@@ -98,7 +98,7 @@ struct RecoveredGroup {
   // another replica id. The state may be older than what was acknowledged; `generation` is none if
   // its only record was lost.
   bool suspect = false;
-  std::string descent{};
+  std::string copy_history{};
 };
 
 // A group may have both a tombstone and a newer replica with a higher id.
@@ -121,7 +121,7 @@ struct Recovery {
 };
 
 struct LogOptions {
-  std::string folder;  // the caller holds the lock that keeps other processes out
+  std::string dir;  // the caller holds the lock that keeps other processes out
   NodeId node;
   Incarnation incarnation;
   uint64_t segment_bytes = 64ull << 20;
@@ -136,8 +136,8 @@ struct LogOptions {
   // makes batches grow with the load, and never delays a lone caller. With 0, the log writes as
   // soon as the disk is free.
   Duration round_spacing = Duration(0);
-  // Whether the log writes censuses from the start, which needs cluster version 2.
-  bool census = true;
+  // Whether the log writes index records from the start, which needs cluster version 2.
+  bool index_record = true;
 };
 
 struct LogStatus {
@@ -155,14 +155,14 @@ struct LogStatus {
 
 class Log {
  public:
-  // Opens or formats the log in options.folder and recovers it into `recovery`. Blocks. `on_fatal`
-  // runs once, on the home executor, if a sync, write or close fails and the log can no longer
-  // promise durability. The owner must then stop the node, but must not destroy the log within that
-  // call.
+  // Opens or formats the log in options.dir and recovers it into `recovery`. Blocks.
+  // `on_fatal` runs once, on the home executor, if a sync, write or close fails and the log can no
+  // longer promise durability. The owner must then stop the node, but must not destroy the log
+  // within that call.
   //
-  // An error leaves the folder unchanged: kDataLoss if recovery cannot tell which groups are
-  // damaged, kFailedPrecondition for the folder of another node or incarnation, kUnimplemented for
-  // an unknown format, or an error of the disk.
+  // An error leaves the directory unchanged: kDataLoss if recovery cannot tell which groups are
+  // damaged, kFailedPrecondition for the directory of another node or incarnation, kUnimplemented
+  // for an unknown format, or an error of the disk.
   static absl::StatusOr<std::unique_ptr<Log>> Open(const LogOptions& options, Disk& disk,
                                                    Clock& clock, Executor& home,
                                                    SequenceSource& sequences, Random random,
@@ -202,8 +202,8 @@ class Log {
   // latter cases the group still pins its segments.
   virtual void Rewrite(ShardId group, Task durable) = 0;
 
-  // Sets LogOptions::census.
-  virtual void BeginCensuses() = 0;
+  // Sets LogOptions::index_record.
+  virtual void BeginIndexRecords() = 0;
 
   // Writes the queued records and a final marker, then runs `done`. Later records are ignored.
   // Records that a full disk has no room for stay unacknowledged.

@@ -6,7 +6,7 @@ if(FLOTILLA_MOLD)
   string(APPEND CMAKE_CXX_LINK_EXECUTABLE " <OBJECTS>")
 endif()
 
-# What every test binary links: GoogleTest's main, and the way to files of the source tree.
+# What every test binary links: its main, and the way to files of the source tree.
 # The definition is set on one file only, so that the tests' other objects are the same in every
 # work tree and the compiler cache can share them.
 add_library(flotilla_test_main STATIC
@@ -15,20 +15,32 @@ add_library(flotilla_test_main STATIC
   support/golden_file.cc
   support/golden_file.h
   support/memory_state.h
-  support/ring_halves.h
+  support/slot_halves.h
   support/source_path.cc
-  support/source_path.h)
+  support/source_path.h
+  support/test_main.cc)
 add_library(flotilla::test_main ALIAS flotilla_test_main)
 set_source_files_properties(support/source_path.cc PROPERTIES
   COMPILE_DEFINITIONS FLOTILLA_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
 target_include_directories(flotilla_test_main PUBLIC ${PROJECT_SOURCE_DIR})
-target_link_libraries(flotilla_test_main PUBLIC GTest::gmock GTest::gtest GTest::gtest_main)
+target_link_libraries(flotilla_test_main PUBLIC GTest::gmock GTest::gtest)
+flotilla_test(support SOURCES support/test_main_test.cc)
 
 # An ordered map that stands in for LevelDB, and behaves as badly.
 flotilla_library(map_engine
   SOURCES support/map_engine.cc support/map_rows.cc support/map_state_store.cc
   HEADERS support/map_engine.h support/map_rows.h support/map_state_store.h
   DEPS flotilla::storage)
+
+flotilla_library(tiny_leveldb
+  SOURCES support/tiny_leveldb.cc
+  HEADERS support/tiny_leveldb.h
+  DEPS flotilla::storage)
+string(CONCAT make_versions
+  _ZN7leveldb10VersionSetC1ERKNSt7__cxx1112basic_stringIcSt11char_traitsIcESaIcEEE
+  PKNS_7OptionsEPNS_10TableCacheEPKNS_21InternalKeyComparatorE)
+flotilla_redirect(flotilla_tiny_leveldb ${make_versions}
+  _ZN7leveldb10VersionSet11LogAndApplyEPNS_11VersionEditEPNS_4port5MutexE)
 
 set(flotilla_test_folders
   support base raft storage sharding kv backup proto node server client cli bench chaos/programs

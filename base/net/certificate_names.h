@@ -11,7 +11,7 @@
 namespace flotilla {
 
 // A node's certificate holds both of these DNS names: for none, and for its own id. The domain
-// "internal" is reserved, so no public authority signs them.
+// "internal" is reserved, so no public CA signs them.
 inline std::string CertifiedNameOf(NodeId node) {
   if (node.is_none()) return "node.flotilla.internal";
   return "node-" + ToString(node) + ".flotilla.internal";
@@ -40,12 +40,12 @@ inline std::string_view WithoutPemText(std::string_view name) {
 }
 
 // These are paths without the ending ".crt" or ".key".
-inline std::string AuthorityStem(const std::string& folder) { return folder + "/ca"; }
-inline std::string NodeStem(const std::string& folder, NodeId node) {
-  return folder + "/node-" + ToString(node);
+inline std::string CaStem(const std::string& dir) { return dir + "/ca"; }
+inline std::string NodeStem(const std::string& dir, NodeId node) {
+  return dir + "/node-" + ToString(node);
 }
-inline std::string ClientStem(const std::string& folder, const std::string& user) {
-  return folder + "/client-" + user;
+inline std::string ClientStem(const std::string& dir, const std::string& user) {
+  return dir + "/client-" + user;
 }
 
 }  // namespace flotilla

@@ -19,7 +19,7 @@ constexpr std::string_view kUnknownIssuer =
 // gRPC's words and their meaning. The first match counts.
 constexpr std::pair<std::string_view, std::string_view> kHandshakeErrors[] = {
     {"wrong version number", "the port does not use TLS"},
-    // Only a node learns why a verification has failed (server/net/grpc_handshakes.h).
+    // Only a node learns why a verification has failed (server/network/sockets/grpc_handshakes.h).
     {"CA certificate has expired",
      "the CA of the node's certificate has expired; check the clocks, or replace the CA"},
     {"CA certificate is not yet valid",

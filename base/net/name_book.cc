@@ -4,6 +4,7 @@
 #include <iterator>
 #include <utility>
 
+#include "base/backoff.h"
 #include "base/status_macros.h"
 
 namespace flotilla {
@@ -63,9 +64,7 @@ void NameBook::Ask(const std::string& name, NameLookup::Family family, Entry& en
 
 void NameBook::NoteFailure(Entry& entry, std::string why) {
   entry.failure = std::move(why);
-  entry.ask_at = clock_.Now() +
-                 std::min(kPauseMost, kPauseLeast * (int64_t{1} << std::min(entry.failures, 8)));
-  ++entry.failures;
+  entry.ask_at = clock_.Now() + DoubledDelay({kPauseLeast, kPauseMost}, entry.failures++);
 }
 
 void NameBook::OnAnswer(const std::string& name, NameLookup::Family family,

@@ -134,7 +134,7 @@ absl::StatusOr<std::shared_ptr<EVP_PKEY>> DecodePrivateKey(std::string_view cont
 std::string ToPem(const Certificates& certificates) {
   const std::shared_ptr<BIO> buffer(BIO_new(BIO_s_mem()), BIO_free);
   for (const auto& one : certificates) {
-    // A TRUSTED CERTIFICATE may limit what its authority is trusted for.
+    // A TRUSTED CERTIFICATE may limit what its CA is trusted for.
     const auto encode = X509_trusted(one.get()) == 1 ? PEM_write_bio_X509_AUX : PEM_write_bio_X509;
     encode(buffer.get(), one.get());
   }

@@ -94,16 +94,16 @@ absl::Status CheckDates(const X509& certificate, int64_t now) {
       has_expired ? " has expired: " : " is not yet valid: ", DescribeValidity(certificate)));
 }
 
-absl::Status CheckAuthority(const X509& certificate, int64_t now) {
+absl::Status CheckCa(const X509& certificate, int64_t now) {
   FLOTILLA_RETURN_IF_ERROR(CheckDates(certificate, now));
   return CheckStrength(certificate);
 }
 
-// A bundle may keep former authorities beside the current one.
-absl::StatusOr<Certificates> DecodeAuthorities(std::string_view content, int64_t now) {
+// A bundle may keep former CAs beside the current one.
+absl::StatusOr<Certificates> DecodeCaCerts(std::string_view content, int64_t now) {
   FLOTILLA_ASSIGN_OR_RETURN(Certificates all, DecodeCertificates(content));
-  const auto is_valid = [now](const auto& one) { return CheckAuthority(*one, now).ok(); };
-  if (std::ranges::none_of(all, is_valid)) return CheckAuthority(*all[0], now);
+  const auto is_valid = [now](const auto& one) { return CheckCa(*one, now).ok(); };
+  if (std::ranges::none_of(all, is_valid)) return CheckCa(*all[0], now);
   return all;
 }
 
@@ -131,11 +131,11 @@ absl::Status OrderAndCheckChain(DecodedTlsFiles& files, std::string_view key_nam
 
 absl::StatusOr<DecodedTlsFiles> DecodeTlsFiles(const TlsFiles& names, const TlsFiles& contents,
                                                TlsRole role, int64_t now) {
-  const auto authorities = DecodeAuthorities(contents.authorities, now);
-  FLOTILLA_RETURN_IF_ERROR(Annotate(authorities.status(), WithoutPemText(names.authorities)));
+  const auto ca_certs = DecodeCaCerts(contents.ca_certs, now);
+  FLOTILLA_RETURN_IF_ERROR(Annotate(ca_certs.status(), WithoutPemText(names.ca_certs)));
   DecodedTlsFiles files;
-  files.authorities = *authorities;
-  files.pem.authorities = ToPem(files.authorities);
+  files.ca_certs = *ca_certs;
+  files.pem.ca_certs = ToPem(files.ca_certs);
   if (names.certificate.empty()) return files;
 
   const std::string_view chain_name = WithoutPemText(names.certificate);

@@ -16,7 +16,7 @@ namespace flotilla {
 
 // Holds either the names of the three files, or their contents.
 struct TlsFiles {
-  std::string authorities;
+  std::string ca_certs;
   std::string certificate;
   std::string key;
 
@@ -24,7 +24,7 @@ struct TlsFiles {
 };
 
 struct DecodedTlsFiles {
-  Certificates authorities;
+  Certificates ca_certs;
   // Begins with the key's certificate. Empty, and the key null, if no certificate is named.
   Certificates chain;
   std::shared_ptr<EVP_PKEY> key;
@@ -36,7 +36,7 @@ struct DecodedTlsFiles {
 enum class TlsRole { kClient, kNode };
 
 // kInvalidArgument names the file and the reason why no handshake could succeed at `now`, in Unix
-// seconds. It does not verify the chain, since a client's own authority may differ from those that
+// seconds. It does not verify the chain, since a client's own CA may differ from those that
 // it trusts.
 absl::StatusOr<DecodedTlsFiles> DecodeTlsFiles(const TlsFiles& names, const TlsFiles& contents,
                                                TlsRole role, int64_t now);

@@ -25,9 +25,9 @@ namespace flotilla {
 
 namespace {
 
-// Data folders and backups hold users' data and password hashes.
+// Data directories and backups hold users' data and password hashes.
 constexpr mode_t kFileMode = 0600;
-constexpr mode_t kFolderMode = 0700;
+constexpr mode_t kDirMode = 0700;
 
 // Owns a descriptor.
 class Descriptor {
@@ -277,7 +277,7 @@ bool IsOnlyDescriptor(int fd) {
          ::fcntl(fd, F_SETLEASE, F_UNLCK) == 0;
 }
 
-bool IsFolder(const std::string& path) {
+bool IsDir(const std::string& path) {
   struct stat info;
   return ::stat(path.c_str(), &info) == 0 && S_ISDIR(info.st_mode);
 }
@@ -295,7 +295,7 @@ absl::StatusOr<std::unique_ptr<File>> PosixDisk::Open(const std::string& path, O
   FLOTILLA_ASSIGN_OR_RETURN(Descriptor descriptor, OpenDescriptor(reserve_, path, FlagsOf(mode)));
   struct stat info;
   if (::fstat(descriptor.get(), &info) != 0) return DiskError(errno, "stat " + path);
-  // A folder can be opened for reading, but it is no File.
+  // A directory can be opened for reading, but it is no File.
   if (S_ISDIR(info.st_mode)) return DiskError(EISDIR, "open " + path);
   return std::make_unique<PosixFile>(MoveAbove(first_descriptor_.load(), std::move(descriptor)),
                                      path);
@@ -320,10 +320,10 @@ absl::StatusOr<bool> PosixDisk::Exists(const std::string& path) {
   return DiskError(errno, "stat " + path);
 }
 
-absl::StatusOr<std::vector<std::string>> PosixDisk::List(const std::string& folder) {
+absl::StatusOr<std::vector<std::string>> PosixDisk::List(const std::string& dir) {
   const std::unique_ptr<DIR, int (*)(DIR*)> stream(
-      reserve_.Run([&] { return ::opendir(folder.c_str()); }), ::closedir);
-  if (stream == nullptr) return DiskError(errno, "list " + folder);
+      reserve_.Run([&] { return ::opendir(dir.c_str()); }), ::closedir);
+  if (stream == nullptr) return DiskError(errno, "list " + dir);
   std::vector<std::string> names;
   for (;;) {
     errno = 0;
@@ -332,7 +332,7 @@ absl::StatusOr<std::vector<std::string>> PosixDisk::List(const std::string& fold
     const std::string name = entry->d_name;
     if (name != "." && name != "..") names.push_back(name);
   }
-  if (errno != 0) return DiskError(errno, "list " + folder);
+  if (errno != 0) return DiskError(errno, "list " + dir);
   std::sort(names.begin(), names.end());
   return names;
 }
@@ -359,10 +359,10 @@ absl::Status PosixDisk::RemoveGradually(const std::string& path) {
   return absl::OkStatus();
 }
 
-absl::Status PosixDisk::RemoveTree(const std::string& folder) {
+absl::Status PosixDisk::RemoveTree(const std::string& dir) {
   std::error_code error;
-  std::filesystem::remove_all(folder, error);
-  return error ? DiskError(error.value(), "remove " + folder) : absl::OkStatus();
+  std::filesystem::remove_all(dir, error);
+  return error ? DiskError(error.value(), "remove " + dir) : absl::OkStatus();
 }
 
 absl::Status PosixDisk::Rename(const std::string& from, const std::string& to) {
@@ -375,33 +375,33 @@ absl::Status PosixDisk::Link(const std::string& from, const std::string& to) {
                                                : DiskError(errno, "link " + from + " to " + to);
 }
 
-absl::Status PosixDisk::CreateFolder(const std::string& folder) {
-  for (size_t end = folder.find('/', 1);; end = folder.find('/', end + 1)) {
-    const std::string part = folder.substr(0, end);
-    if (::mkdir(part.c_str(), kFolderMode) != 0) {
+absl::Status PosixDisk::CreateDir(const std::string& dir) {
+  for (size_t end = dir.find('/', 1);; end = dir.find('/', end + 1)) {
+    const std::string part = dir.substr(0, end);
+    if (::mkdir(part.c_str(), kDirMode) != 0) {
       // Also where the parent is not ours to write to: it is enough that it exists.
       const int error = errno;
-      if (!IsFolder(part)) return DiskError(error, "create directory " + part);
+      if (!IsDir(part)) return DiskError(error, "create directory " + part);
     }
     if (end == std::string::npos) return absl::OkStatus();
   }
 }
 
-absl::Status PosixDisk::SyncDir(const std::string& folder) {
+absl::Status PosixDisk::SyncDir(const std::string& dir) {
   constexpr auto kPause = std::chrono::milliseconds(10);
-  auto descriptor = OpenDescriptor(reserve_, folder, O_RDONLY | O_DIRECTORY);
+  auto descriptor = OpenDescriptor(reserve_, dir, O_RDONLY | O_DIRECTORY);
   // Nothing has failed to be synced yet.
   while (absl::IsResourceExhausted(descriptor.status())) {
     std::this_thread::sleep_for(kPause);
-    descriptor = OpenDescriptor(reserve_, folder, O_RDONLY | O_DIRECTORY);
+    descriptor = OpenDescriptor(reserve_, dir, O_RDONLY | O_DIRECTORY);
   }
   FLOTILLA_RETURN_IF_ERROR(descriptor.status());
-  return ::fsync(descriptor->get()) == 0 ? absl::OkStatus() : DiskError(errno, "sync " + folder);
+  return ::fsync(descriptor->get()) == 0 ? absl::OkStatus() : DiskError(errno, "sync " + dir);
 }
 
-absl::StatusOr<uint64_t> PosixDisk::FreeBytes(const std::string& folder) {
+absl::StatusOr<uint64_t> PosixDisk::FreeBytes(const std::string& dir) {
   struct statvfs info;
-  if (::statvfs(folder.c_str(), &info) != 0) return DiskError(errno, "statvfs " + folder);
+  if (::statvfs(dir.c_str(), &info) != 0) return DiskError(errno, "statvfs " + dir);
   return static_cast<uint64_t>(info.f_bavail) * info.f_frsize;
 }
 

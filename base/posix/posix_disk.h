@@ -6,7 +6,7 @@
 // same is kResourceExhausted with a message that says which limit to raise; only SyncDir, whose
 // failure is fatal, waits until there is one.
 //
-// New files and folders are for their owner alone (0600 and 0700).
+// New files and directories are for their owner alone (0600 and 0700).
 #ifndef FLOTILLA_BASE_POSIX_POSIX_DISK_H_
 #define FLOTILLA_BASE_POSIX_POSIX_DISK_H_
 
@@ -28,15 +28,15 @@ class PosixDisk : public Disk {
 
   absl::StatusOr<std::unique_ptr<File>> Open(const std::string& path, OpenMode mode) override;
   absl::StatusOr<bool> Exists(const std::string& path) override;
-  absl::StatusOr<std::vector<std::string>> List(const std::string& folder) override;
+  absl::StatusOr<std::vector<std::string>> List(const std::string& dir) override;
   absl::Status Remove(const std::string& path) override;
   absl::Status RemoveGradually(const std::string& path) override;
-  absl::Status RemoveTree(const std::string& folder) override;
+  absl::Status RemoveTree(const std::string& dir) override;
   absl::Status Rename(const std::string& from, const std::string& to) override;
   absl::Status Link(const std::string& from, const std::string& to) override;
-  absl::Status CreateFolder(const std::string& folder) override;
-  absl::Status SyncDir(const std::string& folder) override;
-  absl::StatusOr<uint64_t> FreeBytes(const std::string& folder) override;
+  absl::Status CreateDir(const std::string& dir) override;
+  absl::Status SyncDir(const std::string& dir) override;
+  absl::StatusOr<uint64_t> FreeBytes(const std::string& dir) override;
   absl::StatusOr<std::unique_ptr<FileLock>> Lock(const std::string& path) override;
 
  private:
@@ -45,7 +45,7 @@ class PosixDisk : public Disk {
   PosixDescriptorReserve reserve_{16};
 };
 
-// If all users have access to the file or folder, leaves it to its owner alone and returns true.
+// If all users have access to the file or directory, leaves it to its owner alone and returns true.
 // One that only a group shares stays as it is, because somebody has arranged that.
 absl::StatusOr<bool> CloseToOthers(const std::string& path);
 

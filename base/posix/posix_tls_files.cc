@@ -13,7 +13,7 @@ namespace flotilla {
 namespace {
 
 absl::StatusOr<std::string> ReadTlsFile(const std::string& name) {
-  // A bundle of all public authorities has about 200 KiB.
+  // A bundle of all public CAs has about 200 KiB.
   constexpr size_t kMaxBytes = 4 << 20;
   if (name.empty() || IsPemText(name)) return name;
   return ReadSmallFile(name, kMaxBytes);
@@ -21,7 +21,7 @@ absl::StatusOr<std::string> ReadTlsFile(const std::string& name) {
 
 absl::StatusOr<TlsFiles> ReadEachOnce(const TlsFiles& names) {
   TlsFiles contents;
-  FLOTILLA_ASSIGN_OR_RETURN(contents.authorities, ReadTlsFile(names.authorities));
+  FLOTILLA_ASSIGN_OR_RETURN(contents.ca_certs, ReadTlsFile(names.ca_certs));
   FLOTILLA_ASSIGN_OR_RETURN(contents.certificate, ReadTlsFile(names.certificate));
   FLOTILLA_ASSIGN_OR_RETURN(contents.key, ReadTlsFile(names.key));
   return contents;

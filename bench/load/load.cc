@@ -11,8 +11,8 @@
 #include "base/posix/posix_clock.h"
 #include "base/status_macros.h"
 #include "bench/ack_gaps.h"
-#include "bench/call_window.h"
 #include "bench/process_cpu.h"
+#include "chaos/programs/call_window.h"
 
 namespace flotilla::bench {
 
@@ -165,7 +165,7 @@ class OpenLoop final : public Callers {
   }
 
   Run& run_;
-  CallWindow calls_{SIZE_MAX};
+  chaos::CallWindow calls_{SIZE_MAX};
   std::thread thread_;
 };
 

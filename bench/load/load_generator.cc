@@ -3,11 +3,15 @@
 //   load_generator --store flotilla --endpoints 127.0.0.1:6170 --callers 256
 //   load_generator --store etcd --endpoints 127.0.0.1:2379 --connections 16 --style events
 //   load_generator --endpoints 127.0.0.1:6170 --coordination watch --keys 1 --watchers 1000
+//
+// --scale and --probe print more lines, which scale_load.h and probe_load.h describe.
 
+#include <chrono>
 #include <cstdio>
 #include <map>
 #include <memory>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/status/statusor.h"
@@ -16,6 +20,8 @@
 #include "bench/load/coordination_loads.h"
 #include "bench/load/flotilla_store.h"
 #include "bench/load/load.h"
+#include "bench/load/probe_load.h"
+#include "bench/load/scale_load.h"
 #include "bench/load/txn_loads.h"
 #include "bench/load/unary_stores.h"
 #include "bench/load/workload.h"
@@ -46,6 +52,8 @@ struct Arguments {
   ClientOptions client;
   WorkloadOptions workload;
   LoadOptions load;
+  ScaleOptions scale;
+  double probes_per_second = 0;
 };
 
 Duration FromSeconds(double seconds) {
@@ -98,6 +106,14 @@ void Describe(CLI::App& app, Arguments& arguments) {
   app.add_option("--seconds", arguments.seconds, "measured")->check(CLI::PositiveNumber);
   app.add_option("--server-pids", arguments.load.servers, "whose CPU time is measured")
       ->delimiter(',');
+  app.add_option("--scale", arguments.scale.step, "flotilla: one step on --keys checked rows")
+      ->check(CLI::IsMember({"fill", "read", "delete-half", "verify"}));
+  app.add_option("--every", arguments.scale.every, "--scale read: one key in so many")
+      ->check(CLI::PositiveNumber);
+  app.add_flag("--half-deleted", arguments.scale.half_deleted, "--scale verify: after delete-half");
+  app.add_option("--probe", arguments.probes_per_second, "flotilla: puts a second, to time pauses")
+      ->check(CLI::PositiveNumber)
+      ->excludes("--scale");
 }
 
 UnaryOptions UnaryOptionsOf(const Arguments& arguments) {
@@ -213,11 +229,23 @@ nlohmann::ordered_json Report(const Arguments& arguments, const LoadResult& resu
   return report;
 }
 
-int Main(int argc, char** argv) {
-  Arguments arguments;
-  CLI::App app("Measures a key-value store under load.");
-  Describe(app, arguments);
-  CLI11_PARSE(app, argc, argv);
+absl::Status RunScaleOrProbe(Arguments arguments) {
+  if (arguments.store != "flotilla") {
+    return absl::InvalidArgumentError("--scale and --probe need --store flotilla");
+  }
+  arguments.client.timeout = std::chrono::seconds(60);
+  FLOTILLA_ASSIGN_OR_RETURN(std::unique_ptr<Client> client, ConnectClient(arguments));
+  if (arguments.scale.step.empty()) {
+    RunProbeLoad(std::move(client), arguments.probes_per_second);
+    return absl::OkStatus();
+  }
+  arguments.scale.keys = arguments.workload.keys;
+  arguments.scale.callers = arguments.load.callers;
+  const Status status = RunScaleLoad(*client, arguments.scale);
+  return status.ok() ? absl::OkStatus() : absl::UnknownError(status.ToString());
+}
+
+absl::Status RunAndReport(Arguments arguments) {
   arguments.load.warm_up = FromSeconds(arguments.warm_up_seconds);
   arguments.load.measured = FromSeconds(arguments.seconds);
   const Mix& mix = arguments.workload.mix = Mixes().at(arguments.mix);
@@ -238,12 +266,21 @@ int Main(int argc, char** argv) {
   } else if (store.ok()) {
     status = RunLoad(**store, workload, arguments.load, &result);
   }
-  if (!status.ok()) {
-    std::fprintf(stderr, "load_generator: %s\n", status.ToString().c_str());
-    return 1;
-  }
-  std::puts(Report(arguments, result).dump().c_str());
-  return 0;
+  if (status.ok()) std::puts(Report(arguments, result).dump().c_str());
+  return status;
+}
+
+int Main(int argc, char** argv) {
+  Arguments arguments;
+  CLI::App app("Measures a key-value store under load.");
+  Describe(app, arguments);
+  CLI11_PARSE(app, argc, argv);
+  const absl::Status status = !arguments.scale.step.empty() || arguments.probes_per_second > 0
+                                  ? RunScaleOrProbe(arguments)
+                                  : RunAndReport(arguments);
+  if (status.ok()) return 0;
+  std::fprintf(stderr, "load_generator: %s\n", status.ToString().c_str());
+  return 1;
 }
 
 }  // namespace

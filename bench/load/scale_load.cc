@@ -1,10 +1,4 @@
-// scale_load: what make scale-test does to the data of a cluster.
-//
-//   scale_load fill|read|delete-half|verify --endpoints 127.0.0.1:6170 --keys 1000000
-//
-// Keys and values follow from their numbers, so any later run can check them. Keys arrive in
-// scattered order, and values are random bytes. Each line of output is JSON: the progress once a
-// second, and then the result.
+#include "bench/load/scale_load.h"
 
 #include <algorithm>
 #include <atomic>
@@ -13,7 +7,7 @@
 #include <cstdint>
 #include <cstdio>
 #include <functional>
-#include <memory>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -27,7 +21,6 @@
 #include "base/random.h"
 #include "bench/load/value_pool.h"
 #include "flotilla/client.h"
-#include <CLI/CLI.hpp>
 #include <nlohmann/json.hpp>
 
 namespace flotilla::bench {
@@ -40,20 +33,12 @@ constexpr std::string_view kPrefix = "big/";
 // With its key of 20 bytes, a row has 1,000.
 constexpr size_t kValueBytes = 980;
 // These are inverses modulo 2^64. Keys in order would spare an LSM tree nearly all compaction.
-constexpr uint64_t kScatter = 0x9e3779b97f4a7c15;
+constexpr uint64_t kSpread = 0x9e3779b97f4a7c15;
 constexpr uint64_t kGather = 0xf1de83e19937733d;
-static_assert(kScatter * kGather == 1);
-
-struct Arguments {
-  std::string endpoints;
-  uint64_t keys = 0;
-  int callers = 256;
-  uint64_t every = 1;
-  bool half_deleted = false;
-};
+static_assert(kSpread * kGather == 1);
 
 std::string KeyOf(uint64_t number) {
-  return absl::StrCat(std::string(kPrefix), absl::Hex(number * kScatter, absl::kZeroPad16));
+  return absl::StrCat(std::string(kPrefix), absl::Hex(number * kSpread, absl::kZeroPad16));
 }
 
 std::optional<uint64_t> NumberOf(const std::string& key) {
@@ -130,34 +115,34 @@ class Calls {
   std::vector<uint64_t> seconds_ ABSL_GUARDED_BY(mu_);
 };
 
-StatusOr<Json> Fill(Client& client, const Arguments& arguments) {
+StatusOr<Json> PutAll(Client& client, const ScaleOptions& options) {
   const auto put = [&](uint64_t number, Calls::Done done) {
     (void)client.PutAsync(KeyOf(number), ValueOf(number))
         .then(
             [done = std::move(done)](const StatusOr<PutResult>& result) { done(result.status()); });
   };
-  return Calls(arguments.keys, put).Run(arguments.callers);
+  return Calls(options.keys, put).Run(options.callers);
 }
 
 // Deletes the odd numbers, which leaves garbage in every table. It goes in key order, as a program
 // would that scans for what to delete: each delete reads its row, and the data exceeds the caches.
-StatusOr<Json> DeleteHalf(Client& client, const Arguments& arguments) {
-  std::vector<uint64_t> numbers(arguments.keys / 2);
+StatusOr<Json> DeleteHalf(Client& client, const ScaleOptions& options) {
+  std::vector<uint64_t> numbers(options.keys / 2);
   for (uint64_t i = 0; i < numbers.size(); ++i) numbers[i] = 2 * i + 1;
-  std::ranges::sort(numbers, {}, [](uint64_t number) { return number * kScatter; });
+  std::ranges::sort(numbers, {}, [](uint64_t number) { return number * kSpread; });
   const auto remove = [&](uint64_t position, Calls::Done done) {
     (void)client.DeleteAsync(KeyOf(numbers[position]))
         .then([done = std::move(done)](const StatusOr<DeleteResult>& result) {
           done(result.status());
         });
   };
-  return Calls(numbers.size(), remove).Run(arguments.callers);
+  return Calls(numbers.size(), remove).Run(options.callers);
 }
 
-StatusOr<Json> Read(Client& client, const Arguments& arguments) {
+StatusOr<Json> Read(Client& client, const ScaleOptions& options) {
   std::atomic<uint64_t> lost = 0;
   const auto get = [&](uint64_t sample, Calls::Done done) {
-    const uint64_t number = sample * arguments.every;
+    const uint64_t number = sample * options.every;
     (void)client.GetAsync(KeyOf(number))
         .then([&lost, number, done = std::move(done)](const StatusOr<GetResult>& row) {
           if (!row.ok() && !IsNotFound(row.status())) return done(row.status());
@@ -165,23 +150,23 @@ StatusOr<Json> Read(Client& client, const Arguments& arguments) {
           done(Status());
         });
   };
-  StatusOr<Json> result = Calls(arguments.keys / arguments.every, get).Run(arguments.callers);
+  StatusOr<Json> result = Calls(options.keys / options.every, get).Run(options.callers);
   if (result.ok()) (*result)["lost"] = lost.load();
   return result;
 }
 
 // A key counts as lost if it is missing, has another value, appears twice or should not exist.
-StatusOr<Json> Verify(Client& client, const Arguments& arguments) {
+StatusOr<Json> Verify(Client& client, const ScaleOptions& options) {
   const PosixClock clock;
-  const uint64_t expected = arguments.keys - (arguments.half_deleted ? arguments.keys / 2 : 0);
-  std::vector<bool> seen(arguments.keys);
+  const uint64_t expected = options.keys - (options.half_deleted ? options.keys / 2 : 0);
+  std::vector<bool> seen(options.keys);
   uint64_t intact = 0;
   uint64_t unexpected = 0;
   MonoTime print_at = clock.Now();
   for (const StatusOr<Entry>& row : client.Scan(KeyRange::Prefix(kPrefix))) {
     if (!row.ok()) return row.status();
-    const uint64_t number = NumberOf(row->key).value_or(arguments.keys);
-    if (number >= arguments.keys || (arguments.half_deleted && number % 2 == 1) || seen[number]) {
+    const uint64_t number = NumberOf(row->key).value_or(options.keys);
+    if (number >= options.keys || (options.half_deleted && number % 2 == 1) || seen[number]) {
       ++unexpected;
       continue;
     }
@@ -194,41 +179,14 @@ StatusOr<Json> Verify(Client& client, const Arguments& arguments) {
   return Json{{"intact", intact}, {"lost", expected - intact + unexpected}};
 }
 
-int Main(int argc, char** argv) {
-  Arguments arguments;
-  StatusOr<Json> (*run)(Client&, const Arguments&) = nullptr;
-  CLI::App app("Writes, reads, deletes and verifies a large data set.");
-  app.require_subcommand(1);
-  const auto add = [&](const char* name, const char* description, decltype(run) function) {
-    CLI::App* const command = app.add_subcommand(name, description);
-    command->callback([&run, function] { run = function; });
-    command->add_option("--endpoints", arguments.endpoints, "host:port,...")->required();
-    command->add_option("--keys", arguments.keys)->required()->check(CLI::PositiveNumber);
-    command->add_option("--callers", arguments.callers)->check(CLI::PositiveNumber);
-    return command;
-  };
-  add("fill", "puts every key once, as fast as possible", Fill);
-  add("read", "gets a sample of the keys, and checks their values", Read)
-      ->add_option("--every", arguments.every, "one key in so many")
-      ->check(CLI::PositiveNumber);
-  add("delete-half", "deletes every second key", DeleteHalf);
-  add("verify", "scans all keys, and checks their values", Verify)
-      ->add_flag("--half-deleted", arguments.half_deleted, "delete-half has run");
-  CLI11_PARSE(app, argc, argv);
-
-  const auto client = Client::Connect(arguments.endpoints, {.timeout = std::chrono::seconds(60)});
-  const StatusOr<Json> result =
-      client.ok() ? run(**client, arguments) : StatusOr<Json>(client.status());
-  if (!result.ok()) {
-    std::fprintf(stderr, "scale_load: %s\n", result.status().ToString().c_str());
-    return 1;
-  }
-  Print(*result);
-  return 0;
-}
-
 }  // namespace
 
-}  // namespace flotilla::bench
+Status RunScaleLoad(Client& client, const ScaleOptions& options) {
+  const std::map<std::string, decltype(&PutAll)> steps = {
+      {"fill", PutAll}, {"read", Read}, {"delete-half", DeleteHalf}, {"verify", Verify}};
+  const StatusOr<Json> result = steps.at(options.step)(client, options);
+  if (result.ok()) Print(*result);
+  return result.status();
+}
 
-int main(int argc, char** argv) { return flotilla::bench::Main(argc, argv); }
+}  // namespace flotilla::bench

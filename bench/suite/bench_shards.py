@@ -1,10 +1,10 @@
 """What shards cost: a split under load, the move of a replica, and shards that have nothing to do.
 
-Usage: scripts/bench-shards. SIZE_MB= sets the size of the shard (1000). The last line is JSON:
+Usage: make bench-shards. SIZE_MB= sets the size of the shard (1000). The last line is JSON:
 
   split_pause_ms      the longest time around the split in which small puts to one half of the ring,
                       sent at a steady pace, got no acknowledgement; without the time in which the
-                      machine itself stood still (bench/machine_halts.h); the median of three
+                      machine itself stood still (machine_halts.h); the median of three
                       splits, each of a new shard of that size
   move_s              of `flotilla shard move`, from its start to its end
   move_rss_growth_mb  of the node that grew most during the move, from before to its peak
@@ -50,7 +50,7 @@ class Probe:
     """The small puts; a context manager that leaves them ended."""
 
     def __init__(self, cluster, log, per_second=1000):
-        self._command = [PROGRAMS / "shard_load", "probe", "--per-second", per_second,
+        self._command = [PROGRAMS / "load_generator", "--probe", per_second,
                          "--endpoints", ",".join(cluster.endpoints)]
         self._log = log
         self._process = None

@@ -1,4 +1,4 @@
-"""Puts per second beside etcd, in turns, on this machine. Usage: scripts/bench-smoke
+"""Puts per second beside etcd, in turns, on this machine. Usage: make bench-smoke
 
 Three nodes of each, fsync on, fresh folders on a real disk for each round, nothing else running of
 either. The last line is JSON; every figure is the median of the rounds.

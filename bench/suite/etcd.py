@@ -12,6 +12,7 @@ import subprocess
 import tempfile
 
 from chaos.clusters import addresses, processes
+from chaos.clusters.environment import for_downloads
 
 MODULE = "go.etcd.io/etcd/server/v3@latest"
 DEBIAN_PACKAGE = "etcd-server"
@@ -46,7 +47,7 @@ def _from_go_modules(scratch):
     if not go:
         return None
     print("etcd: building the newest release from its Go modules (a minute)", flush=True)
-    environment = dict(os.environ, CGO_ENABLED="0", GOBIN=str(scratch))
+    environment = dict(for_downloads(), CGO_ENABLED="0", GOBIN=str(scratch))
     try:
         for step in (["mod", "init", "etcd"], ["get", "-tool", MODULE], ["install", "tool"]):
             subprocess.run([go, *step], cwd=scratch, env=environment, check=True, text=True,
@@ -64,7 +65,7 @@ def _from_debian(scratch):
     """Unpacks Debian's package beside the system: installing it would start a service."""
     print("etcd: taking Debian's", DEBIAN_PACKAGE, flush=True)
     subprocess.run(["apt-get", "-qq", "download", DEBIAN_PACKAGE], cwd=scratch, check=True,
-                   stderr=subprocess.DEVNULL)
+                   env=for_downloads(), stderr=subprocess.DEVNULL)
     package, = pathlib.Path(scratch).glob("*.deb")
     subprocess.run(["dpkg-deb", "--extract", package, scratch], check=True)
     return pathlib.Path(scratch) / "usr" / "bin" / "etcd"

@@ -1,10 +1,10 @@
 """How long clients wait when a leader is killed, cut off the network, and connected again.
 
-Usage: scripts/recovery. ROUNDS= says how often each is done (10), QUIET_SECONDS= for how long
+Usage: make recovery. ROUNDS= says how often each is done (10), QUIET_SECONDS= for how long
 nothing is done, once at rest and once with every core busy (30). Needs root, for the networks of
 the nodes (network_cluster.py). Steady puts go to every part of the ring; a gap is the longest
 time in which one of 32 parts got no acknowledgement, without the time in which the machine itself
-stood still (bench/machine_halts.h). The last line is JSON:
+stood still (chaos/programs/machine_halts.h). The last line is JSON:
 
   kill_ms_median, kill_ms_max     the node that leads most shards is killed
   cut_ms_median, cut_ms_max       its packets vanish, and its connections stay open

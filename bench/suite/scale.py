@@ -199,8 +199,9 @@ class Run:
     def _load(self, command: str, *arguments: str) -> dict[str, Any]:
         log = self._folder / "load.log"
         process = processes.start(
-            [PROGRAMS / "scale_load", command, f"--endpoints={','.join(self._cluster.endpoints)}",
-             f"--keys={self._keys}", *arguments], log, text=True, stdout=subprocess.PIPE)
+            [PROGRAMS / "load_generator", "--scale", command, f"--keys={self._keys}",
+             f"--endpoints={','.join(self._cluster.endpoints)}", *arguments],
+            log, text=True, stdout=subprocess.PIPE)
         report: dict[str, Any] = {}
         try:
             for report in map(json.loads, process.stdout):

@@ -11,6 +11,7 @@ import grpc
 from chaos.calls import Call, Reply
 from chaos.clients import messages
 from chaos.clients.client import PATIENCE_SECONDS, account_key, account_of
+from chaos.clusters.login import Login
 from chaos.clusters.python_api import api, error_of
 
 _CONNECT_SECONDS_MAX = 1.0
@@ -25,12 +26,19 @@ _OPTIONS = [
 ]
 
 
+def open_channel(endpoint: str, login: Login | None) -> Any:
+    if login is None:
+        return grpc.insecure_channel(endpoint, options=_OPTIONS)
+    credentials = grpc.ssl_channel_credentials(*(file.read_bytes() for file in login.files))
+    return grpc.secure_channel(endpoint, credentials, options=_OPTIONS)
+
+
 class Line:
     """The connection to one node."""
 
-    def __init__(self, name: str, endpoint: str) -> None:
+    def __init__(self, name: str, endpoint: str, login: Login | None) -> None:
         self.name = name
-        self._channel = grpc.insecure_channel(endpoint, options=_OPTIONS)
+        self._channel = open_channel(endpoint, login)
         self._ready = threading.Event()
         self._channel.subscribe(self._on_state, try_to_connect=True)
         self.kv = api.kv_service.KvServiceStub(self._channel)
@@ -76,10 +84,10 @@ class PlainClient:
     `nodes` tells the endpoints of those that there are now, by name.
     """
 
-    def __init__(self, nodes: Callable[[], Mapping[str, str]], home: str | None, seed: int
-                 ) -> None:
+    def __init__(self, nodes: Callable[[], Mapping[str, str]], home: str | None, seed: int,
+                 login: Login | None = None) -> None:
         self._random = random.Random(seed)
-        self._nodes, self._home = nodes, home
+        self._nodes, self._home, self._login = nodes, home, login
         self._lines: dict[str, Line] = {}
 
     def close(self) -> None:
@@ -98,7 +106,7 @@ class PlainClient:
         if name is None or name not in nodes:
             name = self._random.choice(sorted(nodes))
         if name not in self._lines:
-            self._lines[name] = Line(name, nodes[name])
+            self._lines[name] = Line(name, nodes[name], self._login)
         return self._lines[name]
 
     def perform(self, call: Call) -> Reply:

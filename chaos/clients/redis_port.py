@@ -10,6 +10,7 @@ from typing import Any
 
 from chaos.calls import Call, Reply
 from chaos.clients.client import PATIENCE_SECONDS, Client
+from chaos.clusters.login import Login
 
 _CONNECT_SECONDS_MAX = 1.0
 # A node retries by itself before it gives up. The error that it then sends is to be judged too.
@@ -26,9 +27,11 @@ class ErrorReply(Exception):
 class Connection:
     """Speaks RESP2. After an OSError it must be closed: a late reply could meet the next call."""
 
-    def __init__(self, endpoint: str) -> None:
+    def __init__(self, endpoint: str, login: Login | None) -> None:
         host, _, port = endpoint.rpartition(":")
         self._socket = socket.create_connection((host, int(port)), _CONNECT_SECONDS_MAX)
+        if login is not None:
+            self._socket = login.context.wrap_socket(self._socket, server_hostname=host)
         self._replies = self._socket.makefile("rb")
 
     def close(self) -> None:
@@ -66,10 +69,10 @@ class Connection:
 class RedisClient:
     """Chooses among `nodes` as PlainClient does; their endpoints are the Redis ports."""
 
-    def __init__(self, nodes: Callable[[], Mapping[str, str]], home: str | None, seed: int
-                 ) -> None:
+    def __init__(self, nodes: Callable[[], Mapping[str, str]], home: str | None, seed: int,
+                 login: Login | None = None) -> None:
         self._random = random.Random(seed)
-        self._nodes, self._home = nodes, home
+        self._nodes, self._home, self._login = nodes, home, login
         self._connections: dict[str, Connection] = {}
 
     def close(self) -> None:
@@ -100,7 +103,7 @@ class RedisClient:
         """Each unknown outcome could hide a repeated write, so a PING meets dead nodes first."""
         try:
             if name not in self._connections:
-                self._connections[name] = Connection(endpoint)
+                self._connections[name] = Connection(endpoint, self._login)
             self._connections[name].ask(["PING"], seconds=_CONNECT_SECONDS_MAX)
         except (OSError, ErrorReply):
             self._hang_up(name)

@@ -12,6 +12,7 @@ from chaos.calls import Call, Reply, slot_of
 from chaos.clients import messages
 from chaos.clients.client import PATIENCE_SECONDS
 from chaos.clients.plain import Line, PlainClient, Refused
+from chaos.clusters.login import Login
 from chaos.clusters.python_api import api
 
 _PAUSE_SECONDS = 0.05
@@ -29,9 +30,9 @@ class _Session:
 class SessionClient(PlainClient):
     """Repeats a write under its number, at any node, until it knows what became of it."""
 
-    def __init__(self, nodes: Callable[[], Mapping[str, str]], home: str | None, seed: int
-                 ) -> None:
-        super().__init__(nodes, home, seed)
+    def __init__(self, nodes: Callable[[], Mapping[str, str]], home: str | None, seed: int,
+                 login: Login | None = None) -> None:
+        super().__init__(nodes, home, seed, login)
         self._shards: list[Any] = []
         self._sessions: dict[int, _Session] = {}
 

@@ -10,6 +10,7 @@ from collections.abc import Iterable
 from chaos.clusters.client import Client
 from chaos.clusters.detours import Detours
 from chaos.clusters.hardware import Hardware
+from chaos.clusters.login import Login
 from chaos.clusters.name_service import NameServer
 from chaos.clusters.wires import Wires
 
@@ -40,6 +41,7 @@ class Cluster(abc.ABC):
     wires: Wires
     callers_address: str  # where callers of this process come from, as the nodes see it
     client: Client  # the command-line client, beside the nodes
+    login: Login | None = None  # of the workloads; without one they use plain text
     # Only where `why_not` has nothing against them.
     detours: Detours
     name_server: NameServer  # by which the nodes find each other

@@ -11,7 +11,7 @@ import grpc
 
 from chaos.clusters.node import READY_SECONDS_MAX, Node, loopback_node, plan, wait_until_ready
 from chaos.clusters.processes import wait_until
-from chaos.clusters.python_api import api
+from chaos.clusters.python_api import api, error_of
 
 SHARDS = 16  # the default of flotillad
 RING_SLOTS = 16384
@@ -70,9 +70,13 @@ class GrpcCluster:
                                   f"shard {shard} has a leader", 20)
         return leader
 
-    def followers(self, shard: int = 1) -> list[Node]:
+    def leader_first(self, shard: int = 1) -> list[Node]:
+        """The running nodes. Asking for `leader` and then `followers` could name a node twice."""
         leader = self.leader(shard)
-        return [node for node in self.running if node is not leader]
+        return [leader, *(node for node in self.running if node is not leader)]
+
+    def followers(self, shard: int = 1) -> list[Node]:
+        return self.leader_first(shard)[1:]
 
     def stop(self) -> None:
         for node in self.nodes:
@@ -101,11 +105,14 @@ def _plans(node: Node) -> bool:
     return True
 
 
+def slot_of(key: bytes) -> int:
+    tag, closed, _ = key.partition(b"{")[2].partition(b"}")
+    return binascii.crc_hqx(tag if tag and closed else key, 0) % RING_SLOTS
+
+
 def shard_of(key: bytes) -> int:
     """Holds for the default shards until one is split: founders cut the ring into equal parts."""
-    tag, closed, _ = key.partition(b"{")[2].partition(b"}")
-    slot = binascii.crc_hqx(tag if tag and closed else key, 0) % RING_SLOTS
-    return slot * SHARDS // RING_SLOTS + 1
+    return slot_of(key) * SHARDS // RING_SLOTS + 1
 
 
 def open_session(node: Node, key: bytes) -> bytes:
@@ -128,6 +135,8 @@ def retry(call: Callable[[], _Result], seconds: float = 20) -> _Result:
         try:
             return call()
         except grpc.RpcError as error:
-            if error.code() not in _TRANSIENT or time.monotonic() > deadline:
+            details = error_of(error)
+            has_moved = details is not None and details.reason == api.error.REASON_NOT_LEADER
+            if not (has_moved or error.code() in _TRANSIENT) or time.monotonic() > deadline:
                 raise
             time.sleep(0.02)

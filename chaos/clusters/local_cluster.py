@@ -56,10 +56,13 @@ class LocalCluster:
             self.start(node_id, outlive)
 
     def start(self, node_id, outlive=False):
+        self.launch(node_id, self._flags, outlive)
+
+    def launch(self, node_id: int, flags: list[str], outlive: bool = False) -> None:
         node = self.nodes[node_id]
         node.folder.mkdir(parents=True, exist_ok=True)  # a wrapper may keep files there
         node.join = [other.advertised_peer for other in self.nodes.values()]
-        node.flags, node.wrapper = self._flags, self._wrapper(node_id)
+        node.flags, node.wrapper = flags, self._wrapper(node_id)
         node.start(outlive=outlive)
 
     def join(self, node):

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pathlib
 import shutil
 import signal
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from typing import cast
 
 from chaos.clusters import addresses, detours, hardware, network_cluster, processes
@@ -29,6 +29,7 @@ class _Nodes(NamedCluster):
         super().__init__(folder, network_cluster.plan(folder, count), flags)
         self._library = hardware.build(folder)
         self._hardware: dict[int, Hardware] = {}
+        self.has_power_cuts: Callable[[int], bool] = lambda node_id: node_id % 2 == 1
 
     def hardware(self, node_id: int) -> Hardware:
         if node_id not in self._hardware:
@@ -44,7 +45,7 @@ class _Nodes(NamedCluster):
                      "CHAOS_DATA": self.nodes[node_id].data, **_SMALL}
         # Each kill is a power cut for half of the nodes; the others keep what the kernel has. No
         # flag, for that may be among those of all nodes, and none may be given twice.
-        if node_id % 2:
+        if self.has_power_cuts(node_id):
             variables["FLOTILLA_TEST_LOSE_UNSYNCED"] = "true"
         return ["env", *(f"{name}={value}" for name, value in variables.items()),
                 *super()._wrapper(node_id)]

@@ -11,6 +11,8 @@ import time
 from collections.abc import Callable
 from typing import Any
 
+from chaos.clusters import environment
+
 # The kernel sends the parent's death signal when the starting thread ends. This thread stays.
 _STARTER = concurrent.futures.ThreadPoolExecutor(1)
 
@@ -111,15 +113,17 @@ def tail(log, lines=15):
     return "\n".join(text.splitlines()[-lines:])
 
 
-def run_main(main):
+def run_main(main, isolated=True):
     """Runs `main` so that every way out goes through its `finally` clauses; exits with its result.
 
     Ctrl-C, `kill` and a closed terminal are such ways, too. What the world can cause ends as one
-    message, not as a stack trace.
+    message, not as a stack trace. `isolated` ignores the caller's Flotilla and proxy variables.
     """
     def leave(number, _):
         sys.exit(128 + number)
 
+    if isolated:
+        environment.isolate()
     for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
         signal.signal(number, leave)
     try:

@@ -1,4 +1,4 @@
-"""The load of scripts/reshard-demo, and what it was answered when."""
+"""The load of make reshard-demo, and what it was answered when."""
 
 import json
 import math
@@ -23,8 +23,8 @@ FILL_SECONDS_MAX = 400
 def fill(cluster, size_mb, log):
     """Puts so much into the cluster."""
     process = processes.start(
-        [PROGRAMS / "shard_load", "fill", "--endpoints", ",".join(cluster.endpoints),
-         "--bytes", size_mb * 1_000_000], log, text=True, stdout=subprocess.PIPE)
+        [PROGRAMS / "reshard_load", "--endpoints", ",".join(cluster.endpoints),
+         "--fill", size_mb * 1_000_000], log, text=True, stdout=subprocess.PIPE)
     began = time.monotonic()
     try:
         for line in process.stdout:
@@ -51,6 +51,7 @@ class ReshardLoad:
         self._process = None
         self._reader = threading.Thread(target=self._read)
         self._begun = threading.Event()
+        self._stopped = threading.Event()
         self._acked = {}   # by second
         self._gaps = []    # arc, from, to, and how long the machine stood still in between
         self._verdict = None
@@ -73,6 +74,24 @@ class ReshardLoad:
 
     def send_signal(self, number: int) -> None:
         self._process.send_signal(number)
+
+    def wait_for_more(self, acks: int, seconds: float) -> int:
+        """Until so many more writes are acknowledged than are now; returns the number of all."""
+        now = time.monotonic()
+
+        def has_them() -> bool:
+            if self._process.poll() is not None:
+                raise RuntimeError(f"the load ended:\n{processes.tail(self._log)}")
+            return sum(count for at, count in self._acked.copy().items() if at >= now) >= acks
+
+        processes.wait_until(has_them, f"{acks} more writes are acknowledged", seconds)
+        return sum(self._acked.copy().values())
+
+    def stop(self) -> None:
+        """Ends the load, and leaves reading it back to `finish`."""
+        print(file=self._process.stdin, flush=True)
+        if not self._stopped.wait(VERIFY_SECONDS_MAX):
+            raise RuntimeError(f"the load did not stop:\n{processes.tail(self._log)}")
 
     def finish(self):
         """Ends the load and has all of it read back; returns the verdict."""
@@ -101,7 +120,7 @@ class ReshardLoad:
         """Of any arc that has some of these slots. What only reaches into the time counts whole.
 
         `without`: gaps that reach into these times have another cause. `halts`: the time in which
-        the machine itself stood still (bench/machine_halts.h) counts, too.
+        the machine itself stood still (chaos/programs/machine_halts.h) counts, too.
         """
         size = RING_SLOTS // ARCS
         arcs = range(first_slot // size, last_slot // size + 1)
@@ -138,7 +157,7 @@ class ReshardLoad:
     def _read(self):
         for line in self._process.stdout:
             if not line.strip():
-                self._begun.set()
+                (self._stopped if self._begun.is_set() else self._begun).set()
                 continue
             event = json.loads(line)
             if "second" in event:

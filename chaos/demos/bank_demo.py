@@ -1,4 +1,4 @@
-"""Transfers between accounts on all shards under faults. Usage: scripts/bank-demo
+"""Transfers between accounts on all shards under faults. Usage: make bank-demo
 
 Callers of the C++ library move money and read snapshots, while nodes are killed and shards split
 and move. A backup is taken under that load, and restored into a new cluster at the end. The chaos

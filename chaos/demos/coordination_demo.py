@@ -1,4 +1,4 @@
-"""A lock and a watch under faults. Usage: scripts/coordination-demo
+"""A lock and a watch under faults. Usage: make coordination-demo
 
 Three worker processes compete for a lock and write under its fence, and a fourth process watches
 all that they write. One worker is paused past its lease, a leader is killed, a shard splits, and

@@ -1,4 +1,4 @@
-"""Three nodes, a real data set, a killed leader: see it work. Usage: scripts/demo
+"""Three nodes, a real data set, a killed leader: see it work. Usage: make demo
 
 Everything runs on loopback, on free ports and in a temporary folder; nothing is left behind. The
 last line is JSON.
@@ -6,21 +6,17 @@ last line is JSON.
 
 import contextlib
 import json
-import pathlib
-import shutil
-import sys
-import tempfile
 import time
 
 from chaos.clusters import placement, processes
 from chaos.clusters.client import BULK_SECONDS_MAX
-from chaos.clusters.local_cluster import LocalCluster, temporary_parent
-from chaos.clusters.node import PROGRAMS, plan
-from chaos.demos import history, packages
-from chaos.demos.recorder import Recorder
+from chaos.clusters.local_cluster import LocalCluster
+from chaos.clusters.node import plan
+from chaos.clusters.reshard_load import ReshardLoad
+from chaos.demos import packages, scratch
 
 PACKAGE_PREFIX = "package/"
-LOAD_PREFIX = "load/"
+LOAD_FLAGS = ("--callers=16", "--scan-pause=500")
 # A read of many keys at once; the server's limit.
 KEYS_PER_READ = 1000
 ACKS_BEFORE_KILL = 10_000
@@ -65,39 +61,28 @@ def verify_packages(cluster, rows):
                for key, value in rows.items())
 
 
-def kill_leader_under_load(cluster, folder):
-    """Kills and restarts the node that leads most while the load goes on; the load's history."""
-    output = folder / "history.jsonl"
-    command = [PROGRAMS / "history_recorder", "--endpoints", ",".join(cluster.endpoints),
-               "--prefix", LOAD_PREFIX, "--output", output]
-    with Recorder(command, folder / "history.log") as load:
-        say("starting a load of puts and increments")
-        load.wait_for_more(ACKS_BEFORE_KILL, WAIT_SECONDS_MAX)
-        victim = cluster.client.leader()
-        cluster.kill(victim)
-        load.note("kill", f"node {victim}")
-        say(f"killed node {victim}, which led most shards, after {load.acked:,} acknowledged "
-            "writes")
-        load.wait_for_more(ACKS_AFTER_KILL, WAIT_SECONDS_MAX)
-        cluster.client.leader()
-        say(f"others lead its shards now, the service goes on: {load.acked:,} acknowledged writes")
-        load.note("restart", f"node {victim}")
-        cluster.start(victim)
-        with step(f"node {victim} is restarted and catches up under load"):
-            cluster.wait_ready()
-            cluster.client.wait_until_caught_up(victim)
-        load.finish()
-    return history.read(output)
-
-
-def failover_milliseconds(events):
-    """The longest that a write took from the kill until the restart."""
-    faults = {event["f"]: event["index"] for event in events if event["process"] == "nemesis"}
-    return round(history.longest_wait(events, faults["kill"], faults["restart"]) / 1e6)
+def kill_leader_under_load(cluster, load):
+    """Kills and restarts the node that leads most; the longest pause in between, in ms."""
+    say("starting a load of puts and increments")
+    acked = load.wait_for_more(ACKS_BEFORE_KILL, WAIT_SECONDS_MAX)
+    victim = cluster.client.leader()
+    killed = time.monotonic()
+    cluster.kill(victim)
+    say(f"killed node {victim}, which led most shards, after {acked:,} acknowledged writes")
+    acked = load.wait_for_more(ACKS_AFTER_KILL, WAIT_SECONDS_MAX)
+    cluster.client.leader()
+    say(f"others lead its shards now, the service goes on: {acked:,} acknowledged writes")
+    restarted = time.monotonic()
+    cluster.start(victim)
+    with step(f"node {victim} is restarted and catches up under load"):
+        cluster.wait_ready()
+        cluster.client.wait_until_caught_up(victim)
+    load.stop()
+    return round(load.longest_gap_ms(killed, restarted, halts=True))
 
 
 def show(folder):
-    """The demo itself; returns the last line and whether all is as promised."""
+    """The demo itself; returns the last line and the names of the figures that are wrong."""
     with contextlib.ExitStack() as stack:
         with step("starting three nodes"):
             cluster = stack.enter_context(LocalCluster(plan(folder)))
@@ -106,34 +91,23 @@ def show(folder):
             f"{','.join(cluster.endpoints)}")
         rows = import_packages(cluster, folder)
         verified = verify_packages(cluster, rows)
-        events = kill_leader_under_load(cluster, folder)
+        load = stack.enter_context(ReshardLoad(cluster.endpoints, folder / "load.log", LOAD_FLAGS))
+        failover_ms = kill_leader_under_load(cluster, load)
         last = cluster.client.wait_until_all_agree(len(cluster.nodes))
         say(f"all nodes have applied the same logs, {last:,} entries")
         with step("reading back what the load wrote"):
-            verdict = history.judge(events, cluster.client.rows(LOAD_PREFIX))
+            verdict = load.finish()
     line = {"nodes": len(cluster.nodes), "imported": len(rows), "verified": verified,
-            "acked": verdict.acked, "lost": verdict.lost, "repeated": verdict.repeated,
-            "failover_ms": failover_milliseconds(events)}
-    broken = verdict.lost + verdict.repeated + verdict.phantom
-    return line, broken == 0 and verified == len(rows) and verdict
+            "acked": verdict["acked"], "lost": verdict["lost"], "repeated": verdict["repeated"],
+            "failover_ms": failover_ms}
+    problems = [name for name in ("lost", "repeated", "scan_errors") if verdict[name]]
+    return line, problems if verified == len(rows) else [*problems, "verified"]
 
 
 def main():
-    folder = pathlib.Path(tempfile.mkdtemp(prefix="flotilla-demo.", dir=temporary_parent()))
-    kept = True
-    try:
-        line, good = show(folder)
-        kept = not good
-    except SystemExit:
-        kept = False
-        raise
-    finally:
-        if kept:
-            print(f"demo: what happened is in {folder}", file=sys.stderr)
-        else:
-            shutil.rmtree(folder)
+    line, problems = scratch.run("demo", show)
     print(json.dumps(line, separators=(",", ":")))
-    return 0 if good else 1
+    return 1 if problems else 0
 
 
 if __name__ == "__main__":

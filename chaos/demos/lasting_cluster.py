@@ -200,4 +200,4 @@ def main():
 
 
 if __name__ == "__main__":
-    processes.run_main(main)
+    processes.run_main(main, isolated=False)

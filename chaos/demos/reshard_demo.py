@@ -1,4 +1,4 @@
-"""Nodes come, go and die, shards split and move, all under load. Usage: scripts/reshard-demo
+"""Nodes come, go and die, shards split and move, all under load. Usage: make reshard-demo
 
 Three nodes with 16 shards are filled with SIZE_MB= (300) and put under a load of puts, increments
 and scans. Two nodes join; shards are split; a node is drained and removed while the directory's
@@ -18,7 +18,7 @@ takes its place. The last line is JSON:
   unserved_ms_max        the same over the whole run
 
 The pauses of splits and moves are without the time in which the machine itself stood still
-(bench/machine_halts.h). After a kill that time counts, for timeouts go on in it.
+(chaos/programs/machine_halts.h). After a kill that time counts, for timeouts go on in it.
 """
 
 import contextlib

@@ -1,4 +1,4 @@
-"""The clients of scripts/coordination-demo.
+"""The clients of make coordination-demo.
 
 Each is a process with the C++ library (chaos_client), which holds the lock, renews the lease or
 runs the watch. A thread here tells it what to do next, and records the answers.

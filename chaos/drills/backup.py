@@ -74,7 +74,7 @@ def successor(old: Stage, folder: pathlib.Path) -> Stage:
     new = Stage(folder, size=5, redis=False)
     for number, node in old.nodes.items():
         new.nodes[number] = dataclasses.replace(node, folder=new.nodes[number].folder)
-    new.endpoints = ",".join(node.client for node in new.nodes.values())
+    new.cli_endpoints = ",".join(new.endpoints)
     return new
 
 

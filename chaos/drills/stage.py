@@ -4,15 +4,14 @@ from __future__ import annotations
 
 import contextlib
 import json
-import os
 import pathlib
 import subprocess
 import tempfile
 from collections.abc import Iterator
 from typing import Any, Self
 
-from chaos.clusters import processes
-from chaos.clusters.local_cluster import temporary_parent
+from chaos.clusters import environment, processes
+from chaos.clusters.local_cluster import LocalCluster, temporary_parent
 from chaos.clusters.node import PROGRAMS, events_in, plan, with_redis_ports
 from chaos.clusters.reshard_load import ReshardLoad
 
@@ -32,41 +31,32 @@ def last_line(**figures: object) -> None:
 @contextlib.contextmanager
 def scratch() -> Iterator[pathlib.Path]:
     """Makes a folder, and keeps the caller's own proxy and credentials out of the drill."""
-    for name in list(os.environ):
-        if name.lower().endswith("_proxy") or name.startswith("FLOTILLA_"):
-            del os.environ[name]
+    environment.isolate()
     with tempfile.TemporaryDirectory(prefix="flotilla-drill.", dir=temporary_parent()) as folder:
         yield pathlib.Path(folder)
 
 
-class Stage:
-    """A context manager that leaves no node running. Nodes are named by their numbers."""
+class Stage(LocalCluster):
+    """The drill starts the nodes itself, with the flags and programs of each step."""
 
     def __init__(self, folder: pathlib.Path, size: int = 3, redis: bool = True) -> None:
         folder.mkdir(exist_ok=True)
         nodes = plan(folder, size, HOST)
         if redis:
             nodes = with_redis_ports(nodes)
+        super().__init__(nodes)
         self.folder = folder
-        self.nodes = {node.number: node for node in nodes}
         self.host = HOST
-        self.endpoints = ",".join(node.client for node in nodes)
+        self.cli_endpoints = ",".join(self.endpoints)
         # The variables with which the tool and the loads run.
         self.credentials: dict[str, str] = {}
 
     def __enter__(self) -> Self:
         return self
 
-    def __exit__(self, *_: object) -> None:
-        for number in self.nodes:
-            self.kill(number)
-
     def start(self, number: int, *flags: str, programs: pathlib.Path = PROGRAMS) -> None:
-        node = self.nodes[number]
-        node.program = programs / "flotillad"
-        node.join = [other.peer for other in self.nodes.values()]
-        node.flags = [f"--initial-nodes={len(self.nodes)}", *flags]
-        node.start()
+        self.nodes[number].program = programs / "flotillad"
+        self.launch(number, [f"--initial-nodes={len(self.nodes)}", *flags])
 
     def start_all(self, *flags: str, programs: pathlib.Path = PROGRAMS) -> None:
         for number in self.nodes:
@@ -77,9 +67,6 @@ class Stage:
         require(self.nodes[number].terminate() == 0, self.last_words(number))
         self.start(number, *flags, programs=programs)
         self.wait_healthy()
-
-    def kill(self, number: int) -> None:
-        self.nodes[number].kill()
 
     def last_words(self, number: int) -> str:
         return f"node {number}:\n{processes.tail(self.nodes[number].log)}"
@@ -103,7 +90,7 @@ class Stage:
     def attempt(self, *words: object, stdin: str = "",
                 **credentials: str) -> subprocess.CompletedProcess[str]:
         return subprocess.run(
-            [*self.command("flotilla", **credentials), "--endpoints", self.endpoints,
+            [*self.command("flotilla", **credentials), "--endpoints", self.cli_endpoints,
              *map(str, words)], input=stdin, text=True, capture_output=True, timeout=600,
             check=False)
 
@@ -114,12 +101,12 @@ class Stage:
 
     def checked_load(self, callers: int = 8) -> ReshardLoad:
         """Writes until it is finished, and then reads all of it back."""
-        return ReshardLoad([self.endpoints], self.folder / "load.log", ["--callers", callers],
+        return ReshardLoad([self.cli_endpoints], self.folder / "load.log", ["--callers", callers],
                            self.command("reshard_load"))
 
     def generator(self, seconds: float, **credentials: str) -> list[str]:
         return [*self.command("load_generator", **credentials), "--store=flotilla",
-                f"--endpoints={self.endpoints}", "--style=events", "--callers=256",
+                f"--endpoints={self.cli_endpoints}", "--style=events", "--callers=256",
                 "--key-bytes=16", "--value-bytes=256", "--warm-up=1", f"--seconds={seconds}"]
 
     def puts_per_second(self, seconds: float) -> float:

@@ -1,27 +1,15 @@
 # The clients that the chaos suite, the demos and the drills run against a cluster.
 
-flotilla_library(chaos_history
+# The benchmarks use these too.
+flotilla_library(chaos_meters
   SOURCES
-    history_log.cc
-    recorded_writer.cc
-    write_record.cc
+    machine_halts.cc
   HEADERS
-    history_log.h
-    recorded_writer.h
-    write_record.h
+    call_window.h
+    machine_halts.h
   DEPS
-    absl::statusor
     flotilla::base
-    flotilla::bench_meters
-    flotilla::client
-    nlohmann_json::nlohmann_json)
-
-flotilla_executable(history_recorder
-  SOURCES
-    history_recorder.cc
-  DEPS
-    CLI11::CLI11
-    flotilla::chaos_history)
+    flotilla::client)
 
 flotilla_library(chaos_calls
   SOURCES
@@ -56,13 +44,14 @@ flotilla_library(chaos_reshard
   SOURCES
     scan_check.cc
     service_log.cc
+    write_record.cc
   HEADERS
     scan_check.h
     service_log.h
+    write_record.h
   DEPS
     flotilla::base
-    flotilla::bench_meters
-    flotilla::chaos_history
+    flotilla::chaos_meters
     flotilla::client)
 
 flotilla_executable(reshard_load

@@ -5,7 +5,7 @@
 #include <string_view>
 #include <utility>
 
-#include "bench/call_window.h"
+#include "chaos/programs/call_window.h"
 
 namespace flotilla::chaos {
 
@@ -35,7 +35,7 @@ ScanCheck::ScanCheck(KvClient& client) : client_(client) {
 }
 
 Status ScanCheck::Prepare() {
-  bench::CallWindow window(kInFlight);
+  CallWindow window(kInFlight);
   for (const std::string& key : keys_) {
     window.Enter();
     (void)client_.PutAsync(key, "stays").then([&window](const StatusOr<PutResult>& put) {

@@ -21,25 +21,27 @@ int64_t WholeSeconds(MonoTime time) {
 
 }  // namespace
 
-ServiceLog::ServiceLog(size_t arcs, Duration shortest_gap)
-    : arcs_(arcs), shortest_gap_(shortest_gap) {}
+ServiceLog::ServiceLog(size_t slot_ranges, Duration shortest_gap)
+    : slot_ranges_(slot_ranges), shortest_gap_(shortest_gap) {}
 
-size_t ServiceLog::ArcOf(std::string_view key) const { return HashSlot(key) * arcs_ / kSlots; }
+size_t ServiceLog::SlotRangeOf(std::string_view key) const {
+  return HashSlot(key) * slot_ranges_ / kSlots;
+}
 
 void ServiceLog::Open() {
   const Moment now = Now();
   MutexLock lock(mu_);
   open_ = true;
-  last_.assign(arcs_, now);
+  last_.assign(slot_ranges_, now);
   second_ = WholeSeconds(now.at);
 }
 
-void ServiceLog::Acknowledged(size_t arc) {
+void ServiceLog::Acknowledged(size_t slot_range) {
   const Moment now = Now();
   MutexLock lock(mu_);
   if (!open_) return;
   EndSeconds(now.at);
-  EndGap(arc, now);
+  EndGap(slot_range, now);
   ++acked_;
 }
 
@@ -48,17 +50,17 @@ void ServiceLog::Close() {
   MutexLock lock(mu_);
   open_ = false;
   EndSeconds(now.at);
-  for (size_t arc = 0; arc < last_.size(); ++arc) EndGap(arc, now);
+  for (size_t slot_range = 0; slot_range < last_.size(); ++slot_range) EndGap(slot_range, now);
   std::fflush(stdout);
 }
 
 // Answers of different threads may come in a little out of order.
-void ServiceLog::EndGap(size_t arc, const Moment& now) {
-  Moment& last = last_[arc];
+void ServiceLog::EndGap(size_t slot_range, const Moment& now) {
+  Moment& last = last_[slot_range];
   const Duration halted = now.halted - last.halted;
   if (now.at - last.at - halted >= shortest_gap_) {
-    std::printf("{\"arc\":%zu,\"from\":%.4f,\"to\":%.4f,\"halted\":%.4f}\n", arc, Seconds(last.at),
-                Seconds(now.at), std::chrono::duration<double>(halted).count());
+    std::printf("{\"arc\":%zu,\"from\":%.4f,\"to\":%.4f,\"halted\":%.4f}\n", slot_range,
+                Seconds(last.at), Seconds(now.at), std::chrono::duration<double>(halted).count());
   }
   if (now.at > last.at) last = now;
 }

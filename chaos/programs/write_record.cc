@@ -5,7 +5,7 @@
 namespace flotilla::chaos {
 
 bool WriteRecord::NextIsIncrement() const {
-  return writes_ % pattern_.writes_per_increment == pattern_.writes_per_increment - 1;
+  return writes_ % kWritesPerIncrement == kWritesPerIncrement - 1;
 }
 
 std::string WriteRecord::PutKey(uint64_t number) const {
@@ -25,10 +25,10 @@ Future<StatusOr<int64_t>> WriteRecord::Put(KvClient& client) {
     number = puts_.size();
     puts_.push_back(Fate::kPending);
   }
-  return client.PutAsync(PutKey(number), PutValue(number), pattern_.options)
+  return client.PutAsync(PutKey(number), PutValue(number))
       .then([this, number](const StatusOr<PutResult>& put) -> StatusOr<int64_t> {
         MutexLock lock(mu_);
-        const bool unknown = put.status().outcome() == Outcome::kUnknown;
+        const bool unknown = put.status().outcome() != Outcome::kNotApplied;
         puts_[number] = put.ok() ? Fate::kAcknowledged : unknown ? Fate::kUnknown : Fate::kRefused;
         if (!put.ok()) return put.status();
         return 0;
@@ -36,11 +36,13 @@ Future<StatusOr<int64_t>> WriteRecord::Put(KvClient& client) {
 }
 
 Future<StatusOr<int64_t>> WriteRecord::Increment(KvClient& client) {
-  return client.IncrementAsync(pattern_.counter_key, 1, pattern_.options)
+  return client.IncrementAsync(pattern_.counter_key, 1)
       .then([this](const StatusOr<IncrementResult>& increment) -> StatusOr<int64_t> {
         MutexLock lock(mu_);
         if (increment.ok()) {
           ++increments_acknowledged_;
+          // A lost increment and a repeated one would cancel each other in the final value.
+          if (!counter_values_.insert(increment->value).second) ++verdict_.lost;
           return increment->value;
         }
         if (increment.status().outcome() != Outcome::kNotApplied) ++increments_unknown_;
@@ -48,7 +50,7 @@ Future<StatusOr<int64_t>> WriteRecord::Increment(KvClient& client) {
       });
 }
 
-void WriteRecord::Verify(KvClient& client, bench::CallWindow& window, WriteVerdict& verdict) {
+void WriteRecord::Verify(KvClient& client, CallWindow& window, WriteVerdict& verdict) {
   VerifyPuts(client, window);
   VerifyCounter(client, window);
   window.Drain();
@@ -59,22 +61,26 @@ void WriteRecord::Verify(KvClient& client, bench::CallWindow& window, WriteVerdi
   verdict.repeated += verdict_.repeated;
 }
 
-void WriteRecord::VerifyPuts(KvClient& client, bench::CallWindow& window) {
+void WriteRecord::VerifyPuts(KvClient& client, CallWindow& window) {
   std::vector<Fate> puts;
   {
     MutexLock lock(mu_);
     puts = puts_;
   }
   for (uint64_t number = 0; number < puts.size(); ++number) {
-    if (puts[number] != Fate::kAcknowledged) {
+    const bool refused = puts[number] == Fate::kRefused;
+    if (puts[number] != Fate::kAcknowledged && !refused) {
       MutexLock lock(mu_);
       verdict_.unknown += puts[number] == Fate::kUnknown;
       continue;
     }
     window.Enter();
     (void)client.GetAsync(PutKey(number))
-        .then([this, number, &window](const StatusOr<GetResult>& got) {
-          {
+        .then([this, number, refused, &window](const StatusOr<GetResult>& got) {
+          if (refused) {
+            MutexLock lock(mu_);
+            verdict_.repeated += got.ok();
+          } else {
             MutexLock lock(mu_);
             ++verdict_.acked;
             verdict_.lost +=
@@ -85,7 +91,7 @@ void WriteRecord::VerifyPuts(KvClient& client, bench::CallWindow& window) {
   }
 }
 
-void WriteRecord::VerifyCounter(KvClient& client, bench::CallWindow& window) {
+void WriteRecord::VerifyCounter(KvClient& client, CallWindow& window) {
   window.Enter();
   (void)client.GetAsync(pattern_.counter_key).then([this, &window](const StatusOr<GetResult>& got) {
     {

@@ -6,12 +6,13 @@
 
 #include <chrono>
 #include <cstdint>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "base/mutex.h"
-#include "bench/call_window.h"
+#include "chaos/programs/call_window.h"
 #include "flotilla/kv_client.h"
 
 namespace flotilla::chaos {
@@ -24,7 +25,7 @@ struct WriteVerdict {
   uint64_t acked = 0;     // writes that were acknowledged
   uint64_t unknown = 0;   // writes of which the client could not tell
   uint64_t lost = 0;      // acknowledged ones that are missing
-  uint64_t repeated = 0;  // increments that happened more than once
+  uint64_t repeated = 0;  // writes that happened more than once, or although they were refused
 };
 
 // What a record writes. No other record may use the same keys.
@@ -32,9 +33,6 @@ struct WritePattern {
   // The key of a put is one of these, in turn, followed by the put's number. Not empty.
   std::vector<std::string> put_prefixes;
   std::string counter_key;
-  std::string value_prefix = "written as ";  // followed by the put's number
-  uint64_t writes_per_increment = 4;
-  WriteOptions options{};
 };
 
 // One thread writes; the answers come on any.
@@ -44,28 +42,25 @@ class WriteRecord {
 
   bool NextIsIncrement() const;
   std::string NextKey() const { return NextIsIncrement() ? pattern_.counter_key : PutKey(puts()); }
-  // Requires that the next write is a put.
-  std::string NextValue() const { return PutValue(puts()); }
   // Sends the next write. The result is the counter's new value for an increment, and 0 for a put.
   // The record must outlive the answer.
   Future<StatusOr<int64_t>> WriteNext(KvClient& client);
 
   // Adds to `verdict` what the store holds of this. All writes must be answered. What `window`
   // says afterwards is whether all could be read.
-  void Verify(KvClient& client, bench::CallWindow& window, WriteVerdict& verdict);
+  void Verify(KvClient& client, CallWindow& window, WriteVerdict& verdict);
 
  private:
+  static constexpr uint64_t kWritesPerIncrement = 4;
   enum class Fate : uint8_t { kPending, kAcknowledged, kRefused, kUnknown };
 
-  uint64_t puts() const { return writes_ - writes_ / pattern_.writes_per_increment; }
+  uint64_t puts() const { return writes_ - writes_ / kWritesPerIncrement; }
   std::string PutKey(uint64_t number) const;
-  std::string PutValue(uint64_t number) const {
-    return pattern_.value_prefix + std::to_string(number);
-  }
+  static std::string PutValue(uint64_t number) { return "written as " + std::to_string(number); }
   Future<StatusOr<int64_t>> Put(KvClient& client);
   Future<StatusOr<int64_t>> Increment(KvClient& client);
-  void VerifyPuts(KvClient& client, bench::CallWindow& window);
-  void VerifyCounter(KvClient& client, bench::CallWindow& window);
+  void VerifyPuts(KvClient& client, CallWindow& window);
+  void VerifyCounter(KvClient& client, CallWindow& window);
 
   const WritePattern pattern_;
   uint64_t writes_ = 0;  // of the writing thread
@@ -73,6 +68,7 @@ class WriteRecord {
   Mutex mu_;
   std::vector<Fate> puts_ ABSL_GUARDED_BY(mu_);
   uint64_t increments_acknowledged_ ABSL_GUARDED_BY(mu_) = 0;
+  std::set<int64_t> counter_values_ ABSL_GUARDED_BY(mu_);  // that increments have returned
   uint64_t increments_unknown_ ABSL_GUARDED_BY(mu_) = 0;
   WriteVerdict verdict_ ABSL_GUARDED_BY(mu_);
 };

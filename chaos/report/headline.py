@@ -56,22 +56,24 @@ def _figures(summary: Summary, history: History) -> Iterable[Markup]:
     for outcome in ("ok", "fail", "info"):
         number = fields.integer(outcome)
         ends.append(f"{_counted(history, outcome) if number is None else number:,} {outcome}")
-    yield _figure("Operations", f"{operations:,}", ", ".join(ends))
+    yield draw_figure("Operations", f"{operations:,}", ", ".join(ends))
     if operations and seconds:
-        yield _figure("Throughput", f"{operations / seconds:,.0f}/s", "on average")
+        yield draw_figure("Throughput", f"{operations / seconds:,.0f}/s", "on average")
     availability = fields.number("availability")
     if availability is not None:
-        yield _figure("Availability", figures.percent(availability), "of the run")
+        yield draw_figure("Availability", figures.percent(availability), "of the run")
     if summary.faults:
-        yield _figure("Faults", f"{sum(summary.faults.values()):,}",
-                      f"of {figures.things(len(summary.faults), 'kind')}")
+        yield draw_figure("Faults", f"{sum(summary.faults.values()):,}",
+                          f"of {figures.things(len(summary.faults), 'kind')}")
     for kind, spread in summary.recovery.items():
         if spread.p99 is not None:
-            yield _figure(f"Recovery, {kind.replace('_', ' ')}", figures.milliseconds(spread.p99),
-                          f"p99 of {spread.n:,}; p50 {figures.milliseconds(spread.p50)}")
+            yield draw_figure(f"Recovery, {kind.replace('_', ' ')}",
+                              figures.milliseconds(spread.p99),
+                              f"p99 of {spread.n:,}; p50 {figures.milliseconds(spread.p50)}")
     undecided = fields.integer("unknown_keys")
     if undecided:
-        yield _figure("Undecided", figures.things(undecided, "key"), "whose check came to no end")
+        yield draw_figure("Undecided", figures.things(undecided, "key"),
+                          "whose check came to no end")
 
 
 def _counted(history: History, outcome: str) -> int:
@@ -80,5 +82,5 @@ def _counted(history: History, outcome: str) -> int:
                for kind in kinds)
 
 
-def _figure(name: str, value: str, more: str) -> Markup:
+def draw_figure(name: str, value: str, more: str) -> Markup:
     return tag("div", tag("dt", name), tag("dd", tag("b", value), " ", tag("small", more)))

@@ -19,8 +19,8 @@
 #include "base/status_macros.h"
 #include "cli/backup/backup_errors.h"
 #include "cli/backup/backup_users.h"
-#include "cli/backup/grpc_backup_cluster.h"
-#include "cli/backup/new_folders.h"
+#include "cli/backup/grpc_backup_client.h"
+#include "cli/backup/new_dirs.h"
 #include "cli/backup/opened_backup.h"
 #include "cli/backup/tar_stream.h"
 #include "cli/io/client_port.h"
@@ -69,12 +69,12 @@ class Ticker {
   std::chrono::steady_clock::time_point next_;
 };
 
-absl::StatusOr<std::unique_ptr<GrpcBackupCluster>> Connect(Context& context) {
+absl::StatusOr<std::unique_ptr<BackupClient>> Connect(Context& context) {
   AdminOptions options = context.ForAnyNode();
   options.timeout = context.TimeoutOr(std::chrono::seconds(30));
   StatusOr<client::AnyNode> seeds = client::AnyNode::Of(context.options.endpoints, options);
   if (!seeds.ok()) return ToAbsl(seeds.status());
-  return GrpcBackupCluster::Of(*std::move(seeds));
+  return NewGrpcBackupClient(*std::move(seeds));
 }
 
 // With `--follow` it ends only on a failure that waiting cannot mend.
@@ -132,8 +132,8 @@ absl::Status Create(Context& context, const BackupArguments& arguments) {
     return AddPoints(context, arguments, store, &store);
   }
   PosixDisk disk;
-  backup::FolderStore store(disk, arguments.place);
-  const NewFolders made(arguments.place);
+  backup::DirStore store(disk, arguments.place);
+  const NewDirs made(arguments.place);
   FLOTILLA_RETURN_IF_ERROR(store.Create(SleepFor));
   absl::Status added = AddPoints(context, arguments, store);
   if (!added.ok()) made.RemoveIfUnused();
@@ -346,26 +346,26 @@ ExitCode RunLiveRestore(Context& context, const BackupArguments& arguments) {
   return code;
 }
 
-absl::StatusOr<backup::Pruned> PruneFolder(Context& context, const BackupArguments& arguments) {
-  struct stat folder {};
-  const bool exists = ::stat(arguments.place.c_str(), &folder) == 0;
-  if (arguments.place == "-" || (exists && !S_ISDIR(folder.st_mode))) {
+absl::StatusOr<backup::Pruned> PruneDir(Context& context, const BackupArguments& arguments) {
+  struct stat dir {};
+  const bool exists = ::stat(arguments.place.c_str(), &dir) == 0;
+  if (arguments.place == "-" || (exists && !S_ISDIR(dir.st_mode))) {
     return backup::WithHint(absl::InvalidArgumentError("only a directory can be pruned"),
                             "name the backup's directory, or unpack the archive first");
   }
-  if (exists && !arguments.dry_run && ::geteuid() == 0 && folder.st_uid != 0) {
+  if (exists && !arguments.dry_run && ::geteuid() == 0 && dir.st_uid != 0) {
     return backup::WithHint(
         absl::InvalidArgumentError("the backup's owner could not read the files that root writes"),
-        "run it as the user with id " + std::to_string(folder.st_uid));
+        "run it as the user with id " + std::to_string(dir.st_uid));
   }
   FLOTILLA_ASSIGN_OR_RETURN(
       const auto opened,
       OpenedBackup::Open(arguments.place, context.environment().in, arguments.scratch));
   // The store of an opened backup never syncs.
   PosixDisk disk;
-  backup::FolderStore store(disk, arguments.place);
+  backup::DirStore store(disk, arguments.place);
   const backup::Workshop scratch = opened->workshop();
-  return backup::Prune(store, {store, scratch.disk, scratch.engines, scratch.folder},
+  return backup::Prune(store, {store, scratch.disk, scratch.engines, scratch.dir},
                        {.keep_last = arguments.keep_last.value_or(1),
                         .keep_within = arguments.keep_within,
                         .now = WallNow(context.environment()),
@@ -431,7 +431,7 @@ ExitCode RunBackupPrune(Context& context, const BackupArguments& arguments) {
     return ReportUsageError(context.environment().err, "backup prune needs to know what to keep",
                             "add --keep-within 7d, --keep-last 10, or both");
   }
-  const absl::StatusOr<backup::Pruned> pruned = PruneFolder(context, arguments);
+  const absl::StatusOr<backup::Pruned> pruned = PruneDir(context, arguments);
   if (!pruned.ok()) return ReportBackupError(context, BackupCommand::kPrune, pruned.status());
   if (arguments.dry_run) {
     context.environment().err << "note:  this was a dry run; nothing was removed\n";

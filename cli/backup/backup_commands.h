@@ -12,7 +12,7 @@
 namespace flotilla::cli {
 
 struct BackupArguments {
-  std::string place;  // a folder, a tar archive to read, or "-"
+  std::string place;  // a directory, a tar archive to read, or "-"
 
   std::optional<uint64_t> bytes_per_second = 50'000'000;
   bool follow = false;

@@ -35,7 +35,7 @@ bool IsAnonymous(const Credentials& given) {
 }
 
 // Fails with kFailedPrecondition if the caller is no administrator.
-Status EnableAccessControl(Context& context, GrpcBackupCluster& cluster) {
+Status EnableAccessControl(Context& context, BackupClient& cluster) {
   const StatusOr<Access> access = Access::Connect(context.options.endpoints, context.ForAnyNode());
   if (!access.ok()) return access.status();
   // The nodes learn of the users within a second, and take the caller for a stranger until then.
@@ -59,11 +59,11 @@ absl::Status NeedsAdministrator(const std::string& so_far) {
 
 }  // namespace
 
-absl::Status RestoreUsers(Context& context, GrpcBackupCluster& cluster, const std::string& policy) {
+absl::Status RestoreUsers(Context& context, BackupClient& cluster, const std::string& policy) {
   if (IsAnonymous(context.LoginCredentials()) && HadAccessControl(policy)) {
     return NeedsAdministrator("nothing was restored");
   }
-  FLOTILLA_ASSIGN_OR_RETURN(const GrpcBackupCluster::Users users, cluster.RestoreUsers(policy));
+  FLOTILLA_ASSIGN_OR_RETURN(const BackupClient::Users users, cluster.RestoreUsers(policy));
   // A password can be checked only once the cluster has the users.
   const Status enabled = users.needs_enabling ? EnableAccessControl(context, cluster) : Status();
   if (enabled.code() == StatusCode::kFailedPrecondition) {

@@ -5,7 +5,7 @@
 #include <string>
 
 #include "absl/status/status.h"
-#include "cli/backup/grpc_backup_cluster.h"
+#include "cli/backup/backup_client.h"
 #include "cli/io/context.h"
 
 namespace flotilla::cli {
@@ -13,7 +13,7 @@ namespace flotilla::cli {
 // The keys must never lie open in the new cluster if they were guarded in the old one, so the
 // restore must not go on after an error. Without any credentials it fails before it changes
 // anything.
-absl::Status RestoreUsers(Context& context, GrpcBackupCluster& cluster, const std::string& policy);
+absl::Status RestoreUsers(Context& context, BackupClient& cluster, const std::string& policy);
 
 }  // namespace flotilla::cli
 

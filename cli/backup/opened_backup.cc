@@ -30,7 +30,7 @@ absl::StatusOr<std::unique_ptr<OpenedBackup>> OpenedBackup::Open(const std::stri
                                                                  std::istream& in,
                                                                  const std::string& scratch) {
   std::unique_ptr<OpenedBackup> opened(new OpenedBackup());
-  FLOTILLA_ASSIGN_OR_RETURN(opened->scratch_, ScratchFolder::Make(scratch));
+  FLOTILLA_ASSIGN_OR_RETURN(opened->scratch_, ScratchDir::Make(scratch));
   FLOTILLA_RETURN_IF_ERROR(opened->OpenStore(source, in));
   absl::StatusOr<backup::Catalog> catalog = backup::Catalog::Load(*opened->store_);
   if (absl::IsNotFound(catalog.status())) return NoBackupIn(source);

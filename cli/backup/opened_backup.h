@@ -1,4 +1,4 @@
-// A backup that is ready to be read, with a scratch folder that goes when this does.
+// A backup that is ready to be read, with a scratch directory that goes when this does.
 #ifndef FLOTILLA_CLI_BACKUP_OPENED_BACKUP_H_
 #define FLOTILLA_CLI_BACKUP_OPENED_BACKUP_H_
 
@@ -11,7 +11,7 @@
 #include "base/posix/posix_background_pool.h"
 #include "base/posix/posix_clock.h"
 #include "base/posix/posix_disk.h"
-#include "cli/backup/scratch_folder.h"
+#include "cli/backup/scratch_dir.h"
 #include "storage/disks/never_syncing_disk.h"
 #include "storage/leveldb/leveldb_engine_source.h"
 
@@ -19,8 +19,8 @@ namespace flotilla::cli {
 
 class OpenedBackup {
  public:
-  // `source` is a folder, a tar archive, or "-" for an archive on `in`. An empty `scratch` stands
-  // for the system's folder of temporary files. The catalog has a point at least.
+  // `source` is a directory, a tar archive, or "-" for an archive on `in`. An empty `scratch`
+  // stands for the system's directory of temporary files. The catalog has a point at least.
   static absl::StatusOr<std::unique_ptr<OpenedBackup>> Open(const std::string& source,
                                                             std::istream& in,
                                                             const std::string& scratch);
@@ -34,14 +34,14 @@ class OpenedBackup {
   OpenedBackup();
   absl::Status OpenStore(const std::string& source, std::istream& in);
 
-  std::unique_ptr<ScratchFolder> scratch_;
+  std::unique_ptr<ScratchDir> scratch_;
   PosixDisk real_disk_;
-  // Nothing in the scratch folder needs to survive a crash.
+  // Nothing in the scratch directory needs to survive a crash.
   storage::NeverSyncingDisk disk_{real_disk_};
   PosixClock clock_;
   PosixBackgroundPool compactions_{1};
   storage::LevelDBEngineSource engines_;
-  std::optional<backup::FolderStore> store_;
+  std::optional<backup::DirStore> store_;
   backup::Catalog catalog_;
 };
 

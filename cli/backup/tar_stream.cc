@@ -80,11 +80,11 @@ uint64_t OctalIn(std::string_view field) {
 // Returns the last two parts of the path, or "" unless they name a file of a backup.
 std::string NameInBackup(std::string_view field) {
   const std::filesystem::path path(field.substr(0, field.find('\0')));
-  const std::string folder = path.parent_path().filename();
+  const std::string dir = path.parent_path().filename();
   const std::string name = path.filename();
-  const bool is_ours = folder == backup::kPointsFolder || folder == backup::kTablesFolder ||
-                       folder == backup::kLogFolder;
-  return is_ours && !name.empty() && !name.starts_with('.') ? JoinPath(folder, name) : "";
+  const bool is_ours =
+      dir == backup::kPointsDir || dir == backup::kTablesDir || dir == backup::kLogDir;
+  return is_ours && !name.empty() && !name.starts_with('.') ? JoinPath(dir, name) : "";
 }
 
 }  // namespace

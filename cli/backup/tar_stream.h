@@ -1,4 +1,4 @@
-// A backup as one stream: the tar archive of its folder.
+// A backup as one stream: the tar archive of its directory.
 #ifndef FLOTILLA_CLI_BACKUP_TAR_STREAM_H_
 #define FLOTILLA_CLI_BACKUP_TAR_STREAM_H_
 
@@ -35,7 +35,7 @@ class TarStore final : public backup::Store {
   std::ostream& out_;
 };
 
-// Puts the files of a backup into the store, from whichever folder of the archive they lie in.
+// Puts the files of a backup into the store, from whichever directory of the archive they lie in.
 // kDataLoss when the archive is cut off or damaged. kFailedPrecondition when `source`, a path or
 // "-", is some other kind of file.
 absl::Status Unpack(std::istream& in, const std::string& source, backup::Store& store);

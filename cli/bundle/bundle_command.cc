@@ -28,7 +28,7 @@ using nlohmann::ordered_json;
 using Time = std::chrono::system_clock::time_point;
 
 constexpr const char* kName = "debug bundle";
-constexpr const char* kTopFolder = "flotilla-bundle/";
+constexpr const char* kTopDir = "flotilla-bundle/";
 constexpr std::chrono::seconds kTimeout{5};
 
 std::string Format(const char* form, Time time) {
@@ -101,7 +101,7 @@ ordered_json Manifest(const BundleArguments& arguments, const ClusterStatus& clu
 bool WriteArchive(OutputFile& archive, const ordered_json& manifest,
                   const std::vector<BundleFile>& files, Time now) {
   const auto write = [&](const std::string& name, const std::string& contents) {
-    return archive.Write(TarEntry(kTopFolder + name, contents, now));
+    return archive.Write(TarEntry(kTopDir + name, contents, now));
   };
   const auto add = [&](const BundleFile& file) {
     return !file.contents.ok() || write(file.name, *file.contents);

@@ -106,15 +106,15 @@ std::string SettingsText(const google::protobuf::Map<std::string, std::string>& 
 }
 
 void AddFiles(const NodeQuery& query, std::vector<BundleFile>& files) {
-  const std::string folder = "nodes/" + std::to_string(query.node) + "/";
-  files.push_back({folder + "status.json", JsonOf(query.status, query.contact)});
+  const std::string dir = "nodes/" + std::to_string(query.node) + "/";
+  files.push_back({dir + "status.json", JsonOf(query.status, query.contact)});
   const NodeRpc<v1::GetDiagnosticsResponse>& call = query.diagnostics;
   const Status result = ResultOfQuery(call.status, query.contact);
   const auto add = [&](const char* name, std::string text) {
     if (result.ok()) {
-      files.push_back({folder + name, std::move(text)});
+      files.push_back({dir + name, std::move(text)});
     } else {
-      files.push_back({folder + name, result});
+      files.push_back({dir + name, result});
     }
   };
   add("settings.txt", SettingsText(call.response.settings()));

@@ -12,10 +12,6 @@ std::string InSeconds(double seconds) {
   return text.data();
 }
 
-std::string CountOf(uint64_t count, const std::string& noun) {
-  return std::to_string(count) + " " + noun + (count == 1 ? "" : "s");
-}
-
 AdminOperation::AdminOperation(Context& context, std::string name, std::string overview)
     : context_(context),
       name_(std::move(name)),

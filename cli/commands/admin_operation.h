@@ -15,8 +15,7 @@ namespace flotilla::cli {
 
 // "3.2 s"
 std::string InSeconds(double seconds);
-// "1 replica", "2 replicas".
-std::string CountOf(uint64_t count, const std::string& noun);
+
 // One run of an operation: connects, shows how it goes on, and says in the end what was done.
 class AdminOperation {
  public:

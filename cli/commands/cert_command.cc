@@ -8,7 +8,7 @@
 #include <fstream>
 
 #include "base/net/certificate_names.h"
-#include "cli/certs/authority.h"
+#include "cli/certs/ca.h"
 #include "cli/io/output_file.h"
 
 namespace flotilla::cli {
@@ -17,48 +17,47 @@ namespace {
 
 constexpr std::chrono::days kYear{365};
 
-class CertFolder {
+class CertDir {
  public:
-  CertFolder(Context& context, const CertArguments& arguments)
+  CertDir(Context& context, const CertArguments& arguments)
       : context_(context),
         arguments_(arguments),
         path_(context.environment().credentials.certs_folder) {
     if (path_.empty()) path_ = "certs";
-    authorities_ = AuthorityStem(path_) + ".crt";
-    key_ =
-        arguments.authority_key.empty() ? AuthorityStem(path_) + ".key" : arguments.authority_key;
+    ca_certs_ = CaStem(path_) + ".crt";
+    key_ = arguments.ca_key.empty() ? CaStem(path_) + ".key" : arguments.ca_key;
   }
 
   const std::string& path() const { return path_; }
 
-  Status MakeAuthority() {
+  Status MakeCa() {
     std::error_code ignored;
-    if (!arguments_.rotate && (std::filesystem::exists(authorities_, ignored) ||
-                               std::filesystem::exists(key_, ignored))) {
+    if (!arguments_.rotate &&
+        (std::filesystem::exists(ca_certs_, ignored) || std::filesystem::exists(key_, ignored))) {
       return Status(StatusCode::kAlreadyExists,
                     path_ + " already has a CA; use --rotate to replace it");
     }
-    const StatusOr<std::string> former = arguments_.rotate ? Read(authorities_) : std::string();
+    const StatusOr<std::string> former = arguments_.rotate ? Read(ca_certs_) : std::string();
     if (!former.ok()) return former.status();
     std::filesystem::create_directories(path_, ignored);
-    const PemPair made = cli::MakeAuthority(LifetimeOr(10 * kYear));
+    const PemPair made = cli::MakeCa(LifetimeOr(10 * kYear));
     // The former key stays usable if the second write fails.
-    const Status written = Write(authorities_, made.certificate + *former, /*is_secret=*/false);
+    const Status written = Write(ca_certs_, made.certificate + *former, /*is_secret=*/false);
     return written.ok() ? Write(key_, made.key, /*is_secret=*/true) : written;
   }
 
-  Status RetireFormerAuthorities() {
-    const StatusOr<PemPair> authority = ReadAuthority();
-    if (!authority.ok()) return authority.status();
-    const StatusOr<std::string> own = OwnCertificate(*authority);
-    return own.ok() ? Write(authorities_, *own, /*is_secret=*/false) : own.status();
+  Status RetireFormerCas() {
+    const StatusOr<PemPair> ca = ReadCa();
+    if (!ca.ok()) return ca.status();
+    const StatusOr<std::string> own = OwnCertificate(*ca);
+    return own.ok() ? Write(ca_certs_, *own, /*is_secret=*/false) : own.status();
   }
 
   Status Issue(const std::string& stem, const std::string& name,
                const std::vector<std::string>& hosts) {
-    const StatusOr<PemPair> authority = ReadAuthority();
-    if (!authority.ok()) return authority.status();
-    const StatusOr<PemPair> issued = cli::Issue({name, hosts, LifetimeOr(kYear)}, *authority);
+    const StatusOr<PemPair> ca = ReadCa();
+    if (!ca.ok()) return ca.status();
+    const StatusOr<PemPair> issued = cli::Issue({name, hosts, LifetimeOr(kYear)}, *ca);
     if (!issued.ok()) return issued.status();
     const Status written = Write(stem + ".key", issued->key, /*is_secret=*/true);
     return written.ok() ? Write(stem + ".crt", issued->certificate, /*is_secret=*/false) : written;
@@ -69,8 +68,8 @@ class CertFolder {
     return std::chrono::ceil<std::chrono::seconds>(arguments_.lifetime.value_or(usual));
   }
 
-  StatusOr<PemPair> ReadAuthority() const {
-    const StatusOr<std::string> certificate = Read(authorities_);
+  StatusOr<PemPair> ReadCa() const {
+    const StatusOr<std::string> certificate = Read(ca_certs_);
     const StatusOr<std::string> key = certificate.ok() ? Read(key_) : certificate.status();
     if (!key.ok()) return key.status();
     return PemPair{*certificate, *key};
@@ -97,7 +96,7 @@ class CertFolder {
   Context& context_;
   const CertArguments& arguments_;
   std::string path_;
-  std::string authorities_;
+  std::string ca_certs_;
   std::string key_;
 };
 
@@ -110,10 +109,9 @@ ExitCode Conclude(Context& context, const Status& status) {
 
 }  // namespace
 
-ExitCode RunCertAuthority(Context& context, const CertArguments& arguments) {
-  CertFolder folder(context, arguments);
-  return Conclude(context,
-                  arguments.retire ? folder.RetireFormerAuthorities() : folder.MakeAuthority());
+ExitCode RunCertCa(Context& context, const CertArguments& arguments) {
+  CertDir dir(context, arguments);
+  return Conclude(context, arguments.retire ? dir.RetireFormerCas() : dir.MakeCa());
 }
 
 ExitCode RunCertNode(Context& context, const CertArguments& arguments) {
@@ -121,17 +119,16 @@ ExitCode RunCertNode(Context& context, const CertArguments& arguments) {
   std::vector<std::string> hosts = arguments.hosts;
   hosts.insert(hosts.end(), {"localhost", "127.0.0.1", "::1"});
   for (const NodeId named : {node, NodeId()}) hosts.push_back(CertifiedNameOf(named));
-  CertFolder folder(context, arguments);
-  return Conclude(context, folder.Issue(NodeStem(folder.path(), node),
-                                        "Flotilla node " + ToString(node), hosts));
+  CertDir dir(context, arguments);
+  return Conclude(context,
+                  dir.Issue(NodeStem(dir.path(), node), "Flotilla node " + ToString(node), hosts));
 }
 
 ExitCode RunCertClient(Context& context, const CertArguments& arguments) {
   if (!IsUserName(arguments.user))
     return Conclude(context, Status(StatusCode::kInvalidArgument, kNameRule));
-  CertFolder folder(context, arguments);
-  return Conclude(context,
-                  folder.Issue(ClientStem(folder.path(), arguments.user), arguments.user, {}));
+  CertDir dir(context, arguments);
+  return Conclude(context, dir.Issue(ClientStem(dir.path(), arguments.user), arguments.user, {}));
 }
 
 }  // namespace flotilla::cli

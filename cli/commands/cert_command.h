@@ -1,4 +1,4 @@
-// flotilla cert: an authority, and certificates for nodes and users, in the folder of --certs.
+// flotilla cert: a CA, and certificates for nodes and users, in the directory of --certs.
 #ifndef FLOTILLA_CLI_COMMANDS_CERT_COMMAND_H_
 #define FLOTILLA_CLI_COMMANDS_CERT_COMMAND_H_
 
@@ -12,7 +12,7 @@
 namespace flotilla::cli {
 
 struct CertArguments {
-  std::string authority_key;  // empty: ca.key in the folder
+  std::string ca_key;  // empty: ca.key in the directory
   std::optional<std::chrono::milliseconds> lifetime;
   bool rotate = false;
   bool retire = false;
@@ -21,7 +21,7 @@ struct CertArguments {
   std::string user;
 };
 
-ExitCode RunCertAuthority(Context& context, const CertArguments& arguments);
+ExitCode RunCertCa(Context& context, const CertArguments& arguments);
 ExitCode RunCertNode(Context& context, const CertArguments& arguments);
 ExitCode RunCertClient(Context& context, const CertArguments& arguments);
 

@@ -1,4 +1,4 @@
-// The commands that work on the data folders of stopped nodes.
+// The commands that work on the data directories of stopped nodes.
 #ifndef FLOTILLA_CLI_COMMANDS_DEBUG_COMMANDS_H_
 #define FLOTILLA_CLI_COMMANDS_DEBUG_COMMANDS_H_
 
@@ -12,7 +12,7 @@ namespace flotilla::cli {
 // debug recover: brings back shards that have lost their majority for good
 // (docs/disaster-recovery.md).
 struct DebugRecoverArguments {
-  std::vector<std::string> folders;
+  std::vector<std::string> dirs;
   std::vector<std::string> surveys;  // files
   std::string save_survey;           // a file; empty: none is saved
   bool apply = false;
@@ -24,7 +24,7 @@ ExitCode RunDebugRecover(Context& context, const DebugRecoverArguments& argument
 
 // debug wal dump: what the write-ahead log of a node holds.
 struct DebugWalArguments {
-  std::string folder;
+  std::string dir;
 };
 ExitCode RunDebugWalDump(Context& context, const DebugWalArguments& arguments);
 

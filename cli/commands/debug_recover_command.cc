@@ -45,11 +45,11 @@ absl::StatusOr<std::vector<node::NodeSurvey>> ReadSurveys(Disk& disk,
 }
 
 // The node could not open files that root has made.
-absl::Status CheckOwner(const std::vector<std::string>& folders) {
-  for (const std::string& folder : folders) {
+absl::Status CheckOwner(const std::vector<std::string>& dirs) {
+  for (const std::string& dir : dirs) {
     struct stat log {};
-    if (stat(JoinPath(folder, "log").c_str(), &log) == 0 && log.st_uid != geteuid()) {
-      return absl::PermissionDeniedError(folder + " belongs to user " + std::to_string(log.st_uid));
+    if (stat(JoinPath(dir, "log").c_str(), &log) == 0 && log.st_uid != geteuid()) {
+      return absl::PermissionDeniedError(dir + " belongs to user " + std::to_string(log.st_uid));
     }
   }
   return absl::OkStatus();
@@ -85,7 +85,7 @@ ExitCode Apply(Context& context, node::OfflineRecovery& recovery,
     return ReportUsageError(err, "this recovery needs " + ConfirmationOf(recovery.plan()),
                             "run the command without --apply, and read its report first");
   }
-  if (const absl::Status owned = CheckOwner(arguments.folders); !owned.ok()) {
+  if (const absl::Status owned = CheckOwner(arguments.dirs); !owned.ok()) {
     return ReportFailure(err, owned, "run it as that user, as with sudo -u flotilla");
   }
   const absl::Status applied = recovery.Apply();
@@ -110,9 +110,9 @@ ExitCode RunDebugRecover(Context& context, const DebugRecoverArguments& argument
                                          (void)ReportFailure(err, why, kRunAgain);
                                          std::_Exit(kExitOther);
                                        });
-  std::vector<node::FolderPlace> places;
-  for (const std::string& folder : arguments.folders) {
-    places.push_back({folder, disk, clock, engines, pool, random});
+  std::vector<node::DirPlace> places;
+  for (const std::string& dir : arguments.dirs) {
+    places.push_back({dir, disk, clock, engines, pool, random});
   }
   auto surveys = ReadSurveys(disk, arguments.surveys);
   if (!surveys.ok())

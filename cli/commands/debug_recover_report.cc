@@ -4,10 +4,11 @@
 #include <utility>
 
 #include "absl/time/time.h"
+#include "base/decimal.h"
 #include "cli/commands/admin_operation.h"
 #include "cli/io/json_values.h"
 #include "cli/io/text_encoding.h"
-#include "kv/directory/directory.h"
+#include "kv/metadata/metadata.h"
 #include <nlohmann/json.hpp>
 
 namespace flotilla::cli {
@@ -19,9 +20,9 @@ using node::RecoveryPlan;
 using node::ShardPlan;
 using Fate = ShardPlan::Fate;
 
-bool IsDirectory(const ShardPlan& shard) { return shard.descriptor.shard == kv::kDirectoryShard; }
+bool IsMetadata(const ShardPlan& shard) { return shard.descriptor.shard == kv::kMetadataShard; }
 bool HoldsSystemRows(const ShardPlan& shard) {
-  return !IsDirectory(shard) && shard.descriptor.arc.Contains(sharding::SlotOf("{system}"));
+  return !IsMetadata(shard) && shard.descriptor.slot_range.Contains(sharding::SlotOf("{system}"));
 }
 // A shard that has committed no command has no time to go by.
 bool HasTime(const ShardPlan& shard) { return shard.from.committed_time != WallTime(); }
@@ -33,7 +34,7 @@ std::string TimeOf(const ShardPlan& shard) {
 }
 
 std::string ShardName(ShardId shard) {
-  return shard == kv::kDirectoryShard ? "the metadata shard" : "shard " + ToString(shard);
+  return shard == kv::kMetadataShard ? "the metadata shard" : "shard " + ToString(shard);
 }
 
 std::string JoinNodes(const std::set<NodeId>& nodes) {
@@ -52,7 +53,7 @@ std::set<NodeId> LostOf(const ShardPlan& shard, const RecoveryPlan& plan) {
 
 std::string WhatMayBeMissing(const ShardPlan& shard) {
   if (shard.fate == Fate::kKept || shard.lacks_nothing) return "nothing";
-  const std::string what = IsDirectory(shard) ? "drains, removals and operations" : "writes";
+  const std::string what = IsMetadata(shard) ? "drains, removals and operations" : "writes";
   if (shard.fate == Fate::kEmptied || !HasTime(shard)) return "all " + what;
   return what + " acknowledged after " + TimeOf(shard);
 }
@@ -60,7 +61,8 @@ std::string WhatMayBeMissing(const ShardPlan& shard) {
 void PrintShard(std::ostream& out, const ShardPlan& shard, const RecoveryPlan& plan) {
   const sharding::ShardDescriptor& own = shard.descriptor;
   out << ShardName(own.shard);
-  if (!IsDirectory(shard)) out << ", slots " << own.arc.first.value << "-" << own.arc.last.value;
+  if (!IsMetadata(shard))
+    out << ", slots " << own.slot_range.first.value << "-" << own.slot_range.last.value;
   if (!shard.voters.empty()) {
     out << ": voters " << JoinNodes(shard.voters);
     if (!shard.learners.empty()) out << ", learners " << JoinNodes(shard.learners);
@@ -150,8 +152,8 @@ void PrintText(std::ostream& out, const node::OfflineRecovery& recovery, bool ap
   PrintNextStep(out, recovery, applied);
 }
 
-// As in the other commands, 0 is the directory.
-uint64_t JsonId(ShardId shard) { return shard == kv::kDirectoryShard ? 0 : shard.value(); }
+// As in the other commands, 0 is the metadata shard.
+uint64_t JsonId(ShardId shard) { return shard == kv::kMetadataShard ? 0 : shard.value(); }
 
 ordered_json RecoveryJson(const std::set<NodeId>& nodes) {
   ordered_json ids = ordered_json::array();
@@ -167,9 +169,9 @@ ordered_json RecoveryJson(const ShardPlan& shard, const RecoveryPlan& plan) {
                          {"learners", RecoveryJson(shard.learners)},
                          {"lost", RecoveryJson(LostOf(shard, plan))},
                          {"may_be_missing", WhatMayBeMissing(shard)}};
-  if (!IsDirectory(shard)) {
-    object["first_slot"] = shard.descriptor.arc.first.value;
-    object["last_slot"] = shard.descriptor.arc.last.value;
+  if (!IsMetadata(shard)) {
+    object["first_slot"] = shard.descriptor.slot_range.first.value;
+    object["last_slot"] = shard.descriptor.slot_range.last.value;
     object["holds_users"] = HoldsSystemRows(shard);
   }
   if (shard.fate != Fate::kKept) object["node_id"] = shard.node.value();

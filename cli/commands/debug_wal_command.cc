@@ -14,18 +14,17 @@ ExitCode RunDebugWalDump(Context& context, const DebugWalArguments& arguments) {
                                                                     : storage::DumpFormat::kText;
   bool found = false;
   const absl::Status dumped =
-      storage::DumpLog(disk, arguments.folder, format, [&](std::string_view line) {
+      storage::DumpLog(disk, arguments.dir, format, [&](std::string_view line) {
         found = true;
         out << line << "\n";
       });
   if (dumped.ok() && found) return kExitOk;
   if (dumped.ok()) {
-    return ReportUsageError(context.environment().err,
-                            arguments.folder + " contains no log segments",
-                            "the log is inside the data directory: " + arguments.folder + "/log");
+    return ReportUsageError(context.environment().err, arguments.dir + " contains no log segments",
+                            "the log is inside the data directory: " + arguments.dir + "/log");
   }
   return ReportError(
-      context.environment().err, "debug wal dump " + arguments.folder,
+      context.environment().err, "debug wal dump " + arguments.dir,
       Status(static_cast<StatusCode>(dumped.raw_code()), std::string(StdView(dumped.message()))),
       absl::IsDataLoss(dumped)
           ? "docs/disk-failures.md explains what to do about a damaged log"

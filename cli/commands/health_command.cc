@@ -3,6 +3,7 @@
 #include <string>
 #include <vector>
 
+#include "base/decimal.h"
 #include "cli/commands/admin_operation.h"
 #include "cli/commands/cluster_commands.h"
 #include "cli/io/json_values.h"

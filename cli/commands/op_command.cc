@@ -164,7 +164,7 @@ ExitCode WatchOne(Context& context, uint64_t id) {
   while (true) {
     const auto operation = run.Find(id);
     run.Finish();
-    // The directory's leader may have died, so the watch retries. NOT_FOUND and a failure of the
+    // The metadata leader may have died, so the watch retries. NOT_FOUND and a failure of the
     // first poll are final.
     const bool passes = !state.empty() && operation.status().code() != StatusCode::kNotFound;
     if (!operation.ok() && !passes) return run.Report(operation.status());

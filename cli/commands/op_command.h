@@ -11,7 +11,7 @@ namespace flotilla::cli {
 struct OperationListArguments {
   bool all = false;  // includes finished operations
 };
-// Exit code 4 when the directory's leader does not answer: only that node knows the operations.
+// Exit code 4 when the metadata leader does not answer: only that node knows the operations.
 ExitCode RunOperationList(Context& context, const OperationListArguments& arguments);
 
 struct OperationArguments {
@@ -19,7 +19,7 @@ struct OperationArguments {
 };
 // Exit code 3 when there is no such operation, or it has ended long ago.
 ExitCode RunOperationShow(Context& context, const OperationArguments& arguments);
-// Returns once the cancellation is durable in the directory.
+// Returns once the cancellation is durable in the metadata shard.
 ExitCode RunOperationCancel(Context& context, const OperationArguments& arguments);
 
 struct OperationWatchArguments {

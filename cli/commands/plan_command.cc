@@ -2,6 +2,7 @@
 #include <ostream>
 #include <vector>
 
+#include "base/decimal.h"
 #include "cli/commands/admin_operation.h"
 #include "cli/commands/cluster_commands.h"
 #include "cli/io/json_values.h"
@@ -56,7 +57,7 @@ std::string DescribeShortfalls(const std::vector<PlanShortfall>& shortfalls) {
 }
 
 // Returns what prevents a part of the plan, or OK.
-Status Obstacles(const ClusterPlan& plan, const std::vector<NodeDutyChange>& changes) {
+Status Blockers(const ClusterPlan& plan, const std::vector<NodeDutyChange>& changes) {
   const uint64_t left = LeftOn(plan, changes);
   const std::string stay = left == 0 ? "" : CountOf(left, "replica") + " would stay on the node";
   std::string why;
@@ -203,7 +204,7 @@ ExitCode RunPlan(Context& context, const std::string& title, Question question) 
   if (!plan.ok()) return operation.Report(plan.status());
   if (question.changes.empty()) question.recent_splits = RecentSplits(*admin);
   operation.Finish();
-  const Status obstacles = Obstacles(*plan, question.changes);
+  const Status obstacles = Blockers(*plan, question.changes);
   PrintPlan(context, *plan, question, obstacles.ok());
   if (obstacles.ok()) return kExitOk;
   return ReportError(context.environment().err, title, obstacles,
@@ -221,13 +222,13 @@ ExitCode RunClusterPlan(Context& context, const ClusterPlanArguments&) {
 std::string WhatStaysUndone(Context& context, const NodeDutyChange& change) {
   if (change.duty == NodeDuty::kServe) return "";
   AdminOptions options = context.ForAnyNode();
-  // A new directory leader needs some seconds before it can plan, and the node being drained was
-  // often the old leader. The duty change itself does not depend on this request.
+  // A new metadata shard leader needs some seconds before it can plan, and the node being drained
+  // was often the old leader. The duty change itself does not depend on this request.
   options.timeout = std::chrono::seconds(10);
   const auto admin = context.environment().connect_admin(context.options.endpoints, options);
   if (!admin.ok()) return "";
   const StatusOr<ClusterPlan> plan = (*admin)->PlanChanges({change});
-  if (plan.ok()) return Obstacles(*plan, {change}).message();
+  if (plan.ok()) return Blockers(*plan, {change}).message();
   return "could not check whether all replicas can leave the node: " + plan.status().message();
 }
 

@@ -73,11 +73,11 @@ ordered_json ShardJson(const ShardStatus& shard) {
   return object;
 }
 
-ordered_json ShardJson(const ShardArc& arc) {
-  return {{"shard_id", arc.shard_id},
-          {"shard_version", arc.shard_version},
-          {"first_slot", arc.first_slot},
-          {"last_slot", arc.last_slot}};
+ordered_json ShardJson(const ShardArc& slot_range) {
+  return {{"shard_id", slot_range.shard_id},
+          {"shard_version", slot_range.shard_version},
+          {"first_slot", slot_range.first_slot},
+          {"last_slot", slot_range.last_slot}};
 }
 
 void PrintShardTable(Context& context, const std::vector<ShardStatus>& shards) {
@@ -96,10 +96,10 @@ void PrintShardTable(Context& context, const std::vector<ShardStatus>& shards) {
   }
 }
 
-void PrintArc(Context& context, const ShardArc& arc) {
-  context.environment().out << "shard " << arc.shard_id << ": slots "
-                            << Slots(arc.first_slot, arc.last_slot) << ", version "
-                            << arc.shard_version << "\n";
+void PrintSlotRange(Context& context, const ShardArc& slot_range) {
+  context.environment().out << "shard " << slot_range.shard_id << ": slots "
+                            << Slots(slot_range.first_slot, slot_range.last_slot) << ", version "
+                            << slot_range.shard_version << "\n";
 }
 
 // Creates an operation with the hint to show for a missing shard, replica or node.
@@ -165,8 +165,8 @@ ExitCode RunShardSplit(Context& context, const ShardSplitArguments& arguments) {
       context.environment().out << "shard " << arguments.shard << " was split ("
                                 << InSeconds(operation.seconds()) << ")\n";
     }
-    PrintArc(context, split->shard);
-    PrintArc(context, split->child);
+    PrintSlotRange(context, split->shard);
+    PrintSlotRange(context, split->child);
   }
   return kExitOk;
 }

@@ -11,14 +11,14 @@ namespace flotilla::cli {
 
 namespace {
 
-bool HasCertificateInFolder(const Credentials& given) {
+bool HasCertificateInDir(const Credentials& given) {
   const std::string certificate = ClientStem(given.certs_folder, given.user) + ".crt";
   return !given.certs_folder.empty() && ::access(certificate.c_str(), F_OK) == 0;
 }
 
 bool NeedsPassword(const Credentials& given) {
   if (given.user.empty() || !given.password.empty() || !given.token.empty()) return false;
-  return given.cert_file.empty() && !HasCertificateInFolder(given);
+  return given.cert_file.empty() && !HasCertificateInDir(given);
 }
 
 }  // namespace
@@ -31,7 +31,7 @@ void Context::PreferLoginOptions(const LoginOptions& given) {
   const bool is_other_user = !inherited_user_.empty() && inherited_user_ != login.user;
   const bool has_password = !login.password.empty() && (given.password_file || !is_other_user);
   const bool has_certificate =
-      login.cert_file.empty() ? HasCertificateInFolder(login) : given.cert_file;
+      login.cert_file.empty() ? HasCertificateInDir(login) : given.cert_file;
   if (!has_password && !has_certificate) {
     // Scripts pass --user together with that user's token.
     owes_token_warning_ = true;

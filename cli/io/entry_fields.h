@@ -5,14 +5,13 @@
 #include <cstdint>
 #include <string>
 
+#include "base/decimal.h"
 #include "cli/io/printer.h"
 #include "flotilla/types.h"
 
 namespace flotilla::cli {
 
-inline std::string CountOfKeys(uint64_t count) {
-  return std::to_string(count) + (count == 1 ? " key" : " keys");
-}
+inline std::string CountOfKeys(uint64_t count) { return CountOf(count, "key"); }
 
 // A hash has a null value, so that readers can tell it from an empty string.
 inline Field ValueField(const Entry& entry) {

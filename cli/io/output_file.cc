@@ -26,24 +26,24 @@ fs::path Resolve(const std::string& name) {
   std::error_code error;
   fs::path path = fs::absolute(name, error);
   for (int links = 0; fs::is_symlink(path, error); ++links) {
-    const fs::path folder = fs::canonical(path.parent_path(), error);
-    if (links == kLinksMax || folder.string().starts_with("/proc/")) return {};
-    path = folder / fs::read_symlink(path, error);
+    const fs::path dir = fs::canonical(path.parent_path(), error);
+    if (links == kLinksMax || dir.string().starts_with("/proc/")) return {};
+    path = dir / fs::read_symlink(path, error);
   }
   return path;
 }
 
 bool Sync(std::FILE* file) { return std::fflush(file) == 0 && fsync(fileno(file)) == 0; }
 
-bool SyncFolder(const fs::path& folder) {
-  const int descriptor = open(folder.c_str(), O_RDONLY | O_DIRECTORY);
+bool SyncDir(const fs::path& dir) {
+  const int descriptor = open(dir.c_str(), O_RDONLY | O_DIRECTORY);
   if (descriptor < 0) return errno == EACCES;
   const bool synced = fsync(descriptor) == 0 || errno == EINVAL;
   close(descriptor);
   return synced;
 }
 
-// A writable file may be a mount point, or lie in a folder that is closed to the user.
+// A writable file may be a mount point, or lie in a directory that is closed to the user.
 bool ForbidsReplacing(int error) {
   return error == EACCES || error == EPERM || error == EROFS || error == EBUSY;
 }
@@ -79,11 +79,11 @@ bool OutputFile::Open(const std::string& name) {
 }
 
 bool OutputFile::OpenAside() {
-  const fs::path folder = target_.parent_path();
-  aside_ = folder / (".flotilla-" + std::to_string(std::random_device()()) + ".part");
+  const fs::path dir = target_.parent_path();
+  aside_ = dir / (".flotilla-" + std::to_string(std::random_device()()) + ".part");
   // A nameless file vanishes with a killed process. Giving it a name later takes /proc.
   int descriptor =
-      access("/proc/self/fd", X_OK) == 0 ? open(folder.c_str(), O_TMPFILE | O_RDWR, 0666) : -1;
+      access("/proc/self/fd", X_OK) == 0 ? open(dir.c_str(), O_TMPFILE | O_RDWR, 0666) : -1;
   if (descriptor < 0) {
     descriptor = open(aside_.c_str(), O_CREAT | O_EXCL | O_RDWR, 0666);
     if (descriptor < 0) return false;
@@ -103,7 +103,7 @@ bool OutputFile::Commit() {
   if (touched_) return std::fflush(file_) == 0;
   if (!Sync(file_)) return false;
   if (aside_.empty()) return CopyIntoTarget();
-  if (Rename()) return SyncFolder(target_.parent_path());
+  if (Rename()) return SyncDir(target_.parent_path());
   return ForbidsReplacing(errno) && CopyIntoTarget();
 }
 

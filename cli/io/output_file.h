@@ -31,7 +31,7 @@ class OutputFile {
   bool CopyIntoTarget();
 
   std::filesystem::path target_;
-  std::filesystem::path aside_;  // empty if the target's folder takes no new file
+  std::filesystem::path aside_;  // empty if the target's directory takes no new file
   bool aside_has_name_ = false;
   bool touched_ = false;
   bool is_terminal_ = false;

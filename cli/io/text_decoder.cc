@@ -19,9 +19,10 @@ std::optional<std::string> DetectEncoding(std::string_view start) {
       {"\xff\xfe", "UTF-16LE"},
       {"\xfe\xff", "UTF-16BE"}};
   // A line end or a separator brings a zero into UTF-16. A binary key may merely look like a mark.
-  const bool may_be_wide = start.size() == 2 || start.find('\0') != std::string_view::npos;
+  const bool may_cross_slots = start.size() == 2 || start.find('\0') != std::string_view::npos;
   for (const auto& [mark, encoding] : kMarks) {
-    if (start.starts_with(mark) && (encoding == kUtf8 || may_be_wide)) return std::string(encoding);
+    if (start.starts_with(mark) && (encoding == kUtf8 || may_cross_slots))
+      return std::string(encoding);
   }
   start = start.substr(0, 4096);
   std::array<size_t, 2> zeros{};  // at even and at odd offsets

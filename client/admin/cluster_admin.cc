@@ -4,13 +4,15 @@
 #include <optional>
 #include <utility>
 
+#include "base/limit.h"
+
 namespace flotilla::client {
 
 namespace {
 
-constexpr Duration kBetweenLooks = std::chrono::milliseconds(200);
+FLOTILLA_LIMIT(Duration, kBetweenLooks, 200ms, 20ms);
 // Limits redirects: if two nodes redirect to each other, the request is retried later.
-constexpr int kMaxRedirects = 3;
+FLOTILLA_LIMIT(int, kMaxRedirects, 3, 1);
 
 std::string ShardName(uint64_t shard) { return "shard " + std::to_string(shard); }
 
@@ -72,12 +74,12 @@ bool HasVote(uint64_t node, const ShardStatus& shard) {
                      });
 }
 
-ShardArc ArcOf(const ShardStatus& shard) {
+ShardArc SlotRangeOf(const ShardStatus& shard) {
   return {shard.shard_id, shard.shard_version, shard.first_slot, shard.last_slot};
 }
 
 struct Halves {
-  SplitResult arcs;
+  SplitResult slot_ranges;
   bool child_is_led = false;
 };
 
@@ -87,7 +89,8 @@ std::optional<Halves> FindHalves(const ClusterStatus& cluster, const SplitReques
   if (!shard.has_value() || shard->last_slot >= cut.at) return std::nullopt;
   for (const ShardStatus& other : cluster.shards()) {
     const bool is_child = other.first_slot == cut.at && other.shard_version != 0;
-    if (is_child) return Halves{{ArcOf(*shard), ArcOf(other)}, other.leader_node_id != 0};
+    if (is_child)
+      return Halves{{SlotRangeOf(*shard), SlotRangeOf(other)}, other.leader_node_id != 0};
   }
   return std::nullopt;
 }
@@ -226,7 +229,7 @@ StatusOr<SplitResult> ClusterAdmin::SplitShard(uint64_t id, SplitOptions options
   const StatusOr<SplitRequest> cut = PlanSplit(id, options);
   if (!cut.ok()) return cut.status();
   const AdminReply begun =
-      AskDirectory([&](const NodeAddress& to) { return channel_->BeginSplit(to, *cut); });
+      AskMetadata([&](const NodeAddress& to) { return channel_->BeginSplit(to, *cut); });
   if (begun.status.ok()) {
     if (Status ended = AwaitOperation(begun.operation_id, id); !ended.ok()) return ended;
   } else if (!FindHalves(channel_->Describe(), *cut).has_value()) {
@@ -243,10 +246,10 @@ StatusOr<SplitResult> ClusterAdmin::AwaitHalves(const SplitRequest& cut) {
   const StallTimer timer = NewStallTimer();
   while (true) {
     const std::optional<Halves> halves = FindHalves(channel_->Describe(), cut);
-    if (halves.has_value() && halves->child_is_led) return halves->arcs;
+    if (halves.has_value() && halves->child_is_led) return halves->slot_ranges;
     Status late = WaitBeforePoll(timer, cut.shard, "the new shard has no leader yet");
     if (late.ok()) continue;
-    if (halves.has_value()) return halves->arcs;
+    if (halves.has_value()) return halves->slot_ranges;
     return late;
   }
 }

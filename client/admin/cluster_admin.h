@@ -68,8 +68,8 @@ class ClusterAdmin final : public Admin {
   // Calls the leader and follows redirects.
   AdminReply CallLeader(const ClusterStatus& cluster, uint64_t leader, const LeaderRpc& call);
   Status ChangeDuty(const DutyRequest& order);
-  // Calls the directory's leader and retries on transient errors.
-  AdminReply AskDirectory(const LeaderRpc& call);
+  // Calls the metadata leader and retries on transient errors.
+  AdminReply AskMetadata(const LeaderRpc& call);
 
   StatusOr<SplitRequest> PlanSplit(uint64_t shard, const SplitOptions& options);
   StatusOr<SplitResult> AwaitHalves(const SplitRequest& cut);

@@ -1,5 +1,5 @@
-// ClusterAdmin's requests to the directory: drain nodes, list and cancel operations, show plans,
-// change settings. The balancer does the rest.
+// ClusterAdmin's requests to the metadata shard: drain nodes, list and cancel operations, show
+// plans, change settings. The balancer does the rest.
 #include <algorithm>
 #include <optional>
 #include <string>
@@ -58,7 +58,7 @@ std::optional<ClusterNode> FindMember(const ClusterStatus& cluster, uint64_t nod
   return std::nullopt;
 }
 
-AdminReply ClusterAdmin::AskDirectory(const LeaderRpc& call) {
+AdminReply ClusterAdmin::AskMetadata(const LeaderRpc& call) {
   StallTimer timer = NewStallTimer();
   std::string under_way;
   while (true) {
@@ -77,39 +77,39 @@ AdminReply ClusterAdmin::AskDirectory(const LeaderRpc& call) {
 }
 
 Status ClusterAdmin::ChangeDuty(const DutyRequest& order) {
-  return AskDirectory([&](const NodeAddress& to) { return channel_->SetNodeDuty(to, order); })
+  return AskMetadata([&](const NodeAddress& to) { return channel_->SetNodeDuty(to, order); })
       .status;
 }
 
 StatusOr<std::vector<ClusterOperation>> ClusterAdmin::ListOperations() {
   AdminReply reply =
-      AskDirectory([&](const NodeAddress& to) { return channel_->ListOperations(to); });
+      AskMetadata([&](const NodeAddress& to) { return channel_->ListOperations(to); });
   if (!reply.status.ok()) return reply.status;
   return std::move(reply.operations);
 }
 
 Status ClusterAdmin::CancelOperation(uint64_t operation) {
-  return AskDirectory(
+  return AskMetadata(
              [&](const NodeAddress& to) { return channel_->CancelOperation(to, operation); })
       .status;
 }
 
 StatusOr<ClusterPlan> ClusterAdmin::PlanChanges(const std::vector<NodeDutyChange>& changes) {
   AdminReply reply =
-      AskDirectory([&](const NodeAddress& to) { return channel_->PlanChanges(to, changes); });
+      AskMetadata([&](const NodeAddress& to) { return channel_->PlanChanges(to, changes); });
   if (!reply.status.ok()) return reply.status;
   return std::move(reply.plan);
 }
 
 StatusOr<ClusterSettings> ClusterAdmin::GetSettings() {
-  AdminReply reply = AskDirectory([&](const NodeAddress& to) { return channel_->GetSettings(to); });
+  AdminReply reply = AskMetadata([&](const NodeAddress& to) { return channel_->GetSettings(to); });
   if (!reply.status.ok()) return reply.status;
   return std::move(reply.settings);
 }
 
 StatusOr<ClusterSettings> ClusterAdmin::UpdateSettings(const ClusterSettings& changed) {
   AdminReply reply =
-      AskDirectory([&](const NodeAddress& to) { return channel_->UpdateSettings(to, changed); });
+      AskMetadata([&](const NodeAddress& to) { return channel_->UpdateSettings(to, changed); });
   if (!reply.status.ok()) return reply.status;
   return std::move(reply.settings);
 }

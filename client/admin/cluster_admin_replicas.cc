@@ -1,4 +1,4 @@
-// Moves, adds and removes replicas. The directory records these operations, and the cluster
+// Moves, adds and removes replicas. The metadata shard records these operations, and the cluster
 // completes them even if the caller goes away.
 #include <algorithm>
 #include <optional>
@@ -60,7 +60,7 @@ bool IsReached(const ReplicaChange& change, const ClusterStatus& cluster) {
   });
 }
 
-// Whether the node belongs to the cluster but is not yet listed in the directory.
+// Whether the node belongs to the cluster but is not yet listed in the metadata shard.
 bool IsJoining(uint64_t node, const ClusterStatus& cluster) {
   const std::optional<ClusterNode> member = FindMember(cluster, node);
   return member.has_value() && member->duty.empty();
@@ -85,7 +85,7 @@ Status ClusterAdmin::MoveReplica(uint64_t shard, uint64_t from, uint64_t to) {
 
 Status ClusterAdmin::RunOperation(const ReplicaChange& change) {
   if (IsReached(change, channel_->Describe())) return Status();
-  const AdminReply begun = AskDirectory([&](const NodeAddress& to) {
+  const AdminReply begun = AskMetadata([&](const NodeAddress& to) {
     AdminReply reply = channel_->BeginOperation(to, change);
     const bool unknown = reply.status.code() == StatusCode::kNotFound;
     if (unknown && IsJoining(change.to, channel_->Describe())) {

@@ -39,7 +39,7 @@ struct Scan {
   std::string page_token;
   // These fields describe one shard's part of a scan (fan_out_scan.h). A part has a range and no
   // page token.
-  std::optional<sharding::Arc> slots;
+  std::optional<sharding::SlotRange> slots;
   uint64_t page_bytes = 0;
   // A node merges the pages of a snapshot, so such a scan has no parts.
   bool snapshot = false;
@@ -123,7 +123,7 @@ struct ShardPage {
   uint64_t count = 0;
   std::string resume_key;  // where the next page begins; empty: nothing is left in the range
   // The slots that the shard owned when it read the page; nullopt if the reply omits them.
-  std::optional<sharding::Arc> arc;
+  std::optional<sharding::SlotRange> slot_range;
   std::chrono::milliseconds lag{0};
 };
 // What one shard answers to its part of a delete-range.
@@ -131,7 +131,7 @@ struct ShardDeletion {
   uint64_t deleted = 0;
   std::string resume_key;
   // The slots that the shard owned when it deleted; nullopt if the reply omits them.
-  std::optional<sharding::Arc> arc;
+  std::optional<sharding::SlotRange> slot_range;
 };
 
 using Operation = std::variant<Get, BatchGet, Scan, Put, Delete, CompareAndSwap, Increment, Append,

@@ -58,7 +58,11 @@ void SessionManager::Opened(ShardId shard, std::string token, MonoTime now) {
   state.used_at = now;
 }
 
-void SessionManager::OpeningFailed(ShardId shard) { shards_[shard].opening = false; }
+void SessionManager::OpeningFailed(ShardId shard) {
+  ShardState& state = shards_[shard];
+  FLOTILLA_CHECK(state.opening);
+  state.opening = false;
+}
 
 void SessionManager::OpeningDelayed(ShardId shard, const Status& why) {
   shards_[shard].delayed_by = why;

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "base/check.h"
+#include "base/limit.h"
 #include "client/calls/result_as.h"
 
 namespace flotilla::client {
@@ -10,7 +12,7 @@ namespace {
 
 // The core retries what is worth retrying at once. After any other error, such as a revoked right,
 // the keeper tries this many times per TTL.
-constexpr int kRetriesPerTtl = 20;
+FLOTILLA_LIMIT(int, kRetriesPerTtl, 20, 10);
 
 }  // namespace
 
@@ -81,6 +83,7 @@ void LeaseKeeper::OnAnswer(MonoTime sent_at, const StatusOr<RenewResult>& answer
 }
 
 void LeaseKeeper::Lose(const Status& why) {
+  FLOTILLA_CHECK(!lost_ && !why.ok());
   lost_ = true;
   executor_.Cancel(std::exchange(timer_, 0));
   std::exchange(on_lost_, nullptr)(why);

@@ -5,6 +5,8 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
+#include "base/check.h"
+#include "base/limit.h"
 #include "client/calls/result_as.h"
 #include "client/coordination/lease_start.h"
 
@@ -13,8 +15,8 @@ namespace flotilla::client {
 namespace {
 
 // A call cannot be cancelled, so this bounds how long an abandoned one stays in the core.
-constexpr Duration kWaitPerCall = std::chrono::seconds(10);
-constexpr Duration kPauseAfterError = std::chrono::milliseconds(50);
+FLOTILLA_LIMIT(Duration, kWaitPerCall, 10s, 200ms);
+FLOTILLA_LIMIT(Duration, kPauseAfterError, 50ms, 5ms);
 
 Status WhyNotAcquired(const LockResult& answer) {
   if (answer.MetOrdinaryKey()) {
@@ -49,6 +51,7 @@ LockAcquisition::LockAcquisition(const Clock& clock, Executor& executor, CallRun
 LockAcquisition::~LockAcquisition() { executor_.Cancel(retry_timer_); }
 
 void LockAcquisition::Grant() {
+  FLOTILLA_CHECK(!keeper_.has_value());
   auto done = [this, step = std::weak_ptr(step_)](StatusOr<GrantedLease> lease) {
     // A lease that arrives after a cancellation has no keys, and runs out.
     if (!step.expired()) OnGranted(std::move(lease));
@@ -71,6 +74,7 @@ void LockAcquisition::OnGranted(StatusOr<GrantedLease> lease) {
 }
 
 void LockAcquisition::Ask() {
+  FLOTILLA_CHECK(keeper_.has_value() && done_ != nullptr);
   const MonoTime now = clock_.Now();
   const MonoTime wait_until = std::clamp(options_.wait_until, now, now + kWaitPerCall);
   Call call;

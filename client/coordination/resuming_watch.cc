@@ -5,6 +5,9 @@
 #include <string>
 #include <utility>
 
+#include "base/backoff.h"
+#include "base/check.h"
+#include "base/limit.h"
 #include "client/coordination/call_runner.h"
 
 namespace flotilla::client {
@@ -15,12 +18,12 @@ namespace {
 constexpr int kClockRateParts = 1000;
 // That allowance and a slow connection set-up make the lag too high for the rest of a stream. So a
 // new stream replaces one whose responses seem older than the progress interval.
-constexpr Duration kShortestStream = std::chrono::seconds(10);
+FLOTILLA_LIMIT(Duration, kShortestStream, 10s, 1s);
 // The patience grows up to this factor: while the node starts other watches, and after silent
 // streams, because a response may be large and the network slow.
-constexpr int kPatienceFactorMax = 8;
+FLOTILLA_LIMIT(int, kPatienceFactorMax, 8, 2);
 // A small response says nothing about the next one, so only a stream of this age resets the factor.
-constexpr Duration kPatienceFactorLasts = std::chrono::minutes(1);
+FLOTILLA_LIMIT(Duration, kPatienceFactorLasts, 1min, 1s);
 
 Status WatchTimedOut(const Status& last_error) {
   if (last_error.ok()) {
@@ -77,6 +80,8 @@ void ResumingWatch::Refresh() {
 }
 
 void ResumingWatch::OnResponse(WatchResponse response) {
+  // A response that nobody has asked for would overrun the consumer.
+  FLOTILLA_CHECK(reading_ && stream_ != nullptr);
   const MonoTime now = clock_.Now();
   if (!std::exchange(stream_has_responded_, true)) router_.Served(choice_);
   has_responded_ = true;
@@ -173,7 +178,7 @@ MonoTime ResumingWatch::NextDue() const {
   if (!reading_) return MonoTime::max();
   if (stream_ == nullptr) return std::min(give_up_at_, retry_at_);
   const Duration patience = router_.patience();
-  const Duration limit = patience * std::min(1 << std::min(silences_, 8U), kPatienceFactorMax);
+  const Duration limit = DoubledDelay({patience, kPatienceFactorMax * patience}, silences_);
   if (stream_has_responded_) return read_at_ + options_.request.progress_interval + limit;
   const MonoTime heard_at = std::max(opened_at_, router_.ServedAt(choice_));
   return std::min({give_up_at_, heard_at + limit, opened_at_ + kPatienceFactorMax * patience});

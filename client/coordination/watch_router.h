@@ -14,9 +14,9 @@
 #include <string>
 #include <vector>
 
+#include "base/backoff.h"
 #include "base/clock.h"
 #include "base/random.h"
-#include "client/calls/backoff.h"
 #include "client/coordination/watch_channel.h"
 
 namespace flotilla::client {

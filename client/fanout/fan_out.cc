@@ -29,11 +29,12 @@ StatusOr<std::unique_ptr<FanOut>> NewFanOut(Operation operation) {
   return FanOutDelete::Of(std::move(std::get<DeleteRange>(operation)));
 }
 
-std::vector<sharding::Arc> ArcsOf(const RouteTable& routes) {
-  std::vector<sharding::Arc> arcs;
-  arcs.reserve(routes.shards().size());
-  for (const ShardRoute& route : routes.shards()) arcs.push_back(route.descriptor.arc);
-  return arcs;
+std::vector<sharding::SlotRange> SlotRangesOf(const RouteTable& routes) {
+  std::vector<sharding::SlotRange> slot_ranges;
+  slot_ranges.reserve(routes.shards().size());
+  for (const ShardRoute& route : routes.shards())
+    slot_ranges.push_back(route.descriptor.slot_range);
+  return slot_ranges;
 }
 
 StatusOr<uint32_t> ResumeAt(const std::string& page_token, bool reverse, KeyRange& range) {

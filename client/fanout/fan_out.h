@@ -43,8 +43,8 @@ bool NeedsFanOut(const Operation& operation);
 // itself.
 StatusOr<std::unique_ptr<FanOut>> NewFanOut(Operation operation);
 
-// Returns the arcs of the known shards in ascending order.
-std::vector<sharding::Arc> ArcsOf(const RouteTable& routes);
+// Returns the slot ranges of the known shards in ascending order.
+std::vector<sharding::SlotRange> SlotRangesOf(const RouteTable& routes);
 
 // Narrows `range` to the keys that remain at the token; an empty token means the start. Returns the
 // fingerprint that binds tokens to the range. kInvalidArgument: the token is malformed or belongs

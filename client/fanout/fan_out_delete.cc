@@ -4,6 +4,7 @@
 #include <string>
 #include <utility>
 
+#include "client/calls/result_as.h"
 #include "client/fanout/fan_out.h"
 #include "sharding/page_token.h"
 
@@ -19,10 +20,11 @@ FanOutDelete::FanOutDelete(DeleteRange range, uint32_t fingerprint)
     : page_size_(range.page_size),
       fingerprint_(fingerprint),
       range_(std::move(range.range)),
-      cover_(sharding::ArcCover::WithoutKeys(range_.from, range_.to)) {}
+      cover_(sharding::SlotCover::WithoutKeys(range_.from, range_.to)) {}
 
 std::vector<FanOut::Part> FanOutDelete::NextParts(const RouteTable& routes) {
-  const std::vector<sharding::Arc> asked = sharding::CutAlong(cover_.Missing(), ArcsOf(routes));
+  const std::vector<sharding::SlotRange> asked =
+      sharding::CutAlong(cover_.Missing(), SlotRangesOf(routes));
   DeleteRange part;
   part.range = range_;
   if (page_size_ != 0 && !asked.empty()) {
@@ -30,27 +32,29 @@ std::vector<FanOut::Part> FanOutDelete::NextParts(const RouteTable& routes) {
   }
   std::vector<Part> parts;
   parts.reserve(asked.size());
-  for (const sharding::Arc& slots : asked) {
+  for (const sharding::SlotRange& slots : asked) {
     parts.push_back({.operation = part, .slot = slots.first});
   }
   return parts;
 }
 
-Status FanOutDelete::OnPartDone(size_t, StatusOr<Result> answer) {
+Status FanOutDelete::OnPartDone(size_t, StatusOr<Result> result) {
+  const bool has_run = result.ok();
+  StatusOr<ShardDeletion> answer = ResultAs<ShardDeletion>(std::move(result));
   if (!answer.ok()) {
-    any_unknown_ = any_unknown_ || answer.status().outcome() != Outcome::kNotApplied;
+    any_unknown_ = any_unknown_ || has_run || answer.status().outcome() != Outcome::kNotApplied;
     return answer.status();
   }
-  auto& deletion = std::get<ShardDeletion>(*answer);
+  ShardDeletion& deletion = *answer;
   deleted_ += deletion.deleted;
-  // Without the arc, retrying the slots would loop forever, and treating them as done might leave
-  // keys behind.
-  if (!deletion.arc.has_value()) {
+  // Without the slot range, retrying the slots would loop forever, and treating them as done might
+  // leave keys behind.
+  if (!deletion.slot_range.has_value()) {
     any_unknown_ = true;
     return Status(StatusCode::kInternal, "the server does not say in which slots it has deleted",
                   "INTERNAL");
   }
-  cover_.Add(*deletion.arc);
+  cover_.Add(*deletion.slot_range);
   const std::string& reach = deletion.resume_key;
   if (!reach.empty() && (range_.to.empty() || reach < range_.to)) {
     range_.to = reach;

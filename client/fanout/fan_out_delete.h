@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "client/fanout/fan_out.h"
-#include "sharding/arc_cover.h"
+#include "sharding/slot_cover.h"
 
 namespace flotilla::client {
 
@@ -19,7 +19,7 @@ class FanOutDelete final : public FanOut {
   static StatusOr<std::unique_ptr<FanOut>> Of(DeleteRange range);
 
   std::vector<Part> NextParts(const RouteTable& routes) override;
-  Status OnPartDone(size_t part, StatusOr<Result> answer) override;
+  Status OnPartDone(size_t part, StatusOr<Result> result) override;
   Result End() override;
   Status Failure(Status of_part) const override;
 
@@ -31,7 +31,7 @@ class FanOutDelete final : public FanOut {
   // The range of this page. It ends at the lowest key where a shard stopped.
   KeyRange range_;
   bool ends_early_ = false;
-  sharding::ArcCover cover_;
+  sharding::SlotCover cover_;
   uint64_t deleted_ = 0;
   bool any_unknown_ = false;  // a failed part may have deleted keys
 };

@@ -5,6 +5,7 @@
 #include <numeric>
 #include <utility>
 
+#include "client/calls/result_as.h"
 #include "client/calls/server_error.h"
 
 namespace flotilla::client {
@@ -67,7 +68,8 @@ FanOut::Part FanOutGet::PartOf(const Keys& keys) const {
   return part;
 }
 
-Status FanOutGet::OnPartDone(size_t part, StatusOr<Result> answer) {
+Status FanOutGet::OnPartDone(size_t part, StatusOr<Result> result) {
+  StatusOr<BatchGetResult> answer = ResultAs<BatchGetResult>(std::move(result));
   const Keys& keys = asked_[part];
   if (!answer.ok()) {
     if (answer.status().reason() != ToString(Reason::kWrongShard)) return answer.status();
@@ -75,7 +77,7 @@ Status FanOutGet::OnPartDone(size_t part, StatusOr<Result> answer) {
     left_.insert(left_.end(), keys.begin(), keys.end());
     return Status();
   }
-  auto& got = std::get<BatchGetResult>(*answer);
+  BatchGetResult& got = *answer;
   if (got.entries.size() != keys.size()) {
     return Status(StatusCode::kInternal, "the server answered for other keys than asked for",
                   "INTERNAL");

@@ -18,7 +18,7 @@ class FanOutGet final : public FanOut {
   static StatusOr<std::unique_ptr<FanOut>> Of(BatchGet get);
 
   std::vector<Part> NextParts(const RouteTable& routes) override;
-  Status OnPartDone(size_t part, StatusOr<Result> answer) override;
+  Status OnPartDone(size_t part, StatusOr<Result> result) override;
   Result End() override { return std::move(result_); }
 
  private:

@@ -4,6 +4,8 @@
 #include <utility>
 #include <vector>
 
+#include "base/check.h"
+
 namespace flotilla::client {
 
 void FanOutRunner::Begin(Call call) {
@@ -15,6 +17,7 @@ void FanOutRunner::Begin(Call call) {
 }
 
 void FanOutRunner::NextRound(Handle running) {
+  FLOTILLA_CHECK(running->pending_parts == 0 && running->failure.ok());
   std::vector<FanOut::Part> parts = running->fan_out->NextParts(host_.Routes());
   if (parts.empty()) return End(running, running->fan_out->End());
   running->pending_parts = parts.size();
@@ -34,6 +37,7 @@ void FanOutRunner::NextRound(Handle running) {
 }
 
 void FanOutRunner::OnPartDone(Handle running, size_t part, StatusOr<Result> answer) {
+  FLOTILLA_CHECK_GT(running->pending_parts, 0U);
   Status status = running->fan_out->OnPartDone(part, std::move(answer));
   if (running->failure.ok()) running->failure = std::move(status);
   if (--running->pending_parts > 0) return;

@@ -4,6 +4,7 @@
 #include <string>
 #include <utility>
 
+#include "client/calls/result_as.h"
 #include "client/fanout/fan_out.h"
 #include "sharding/page_token.h"
 
@@ -24,9 +25,9 @@ sharding::ScanBounds BoundsOf(const Scan& scan) {
   return {scan.range.from, scan.range.to, scan.reverse};
 }
 
-sharding::ScanMerge::ShardPage ToMerge(ShardPage page, const sharding::Arc& arc) {
+sharding::ScanMerge::ShardPage ToMerge(ShardPage page, const sharding::SlotRange& slot_range) {
   sharding::ScanMerge::ShardPage merged;
-  merged.arc = arc;
+  merged.slot_range = slot_range;
   merged.rows.reserve(page.entries.size());
   for (Entry& entry : page.entries) {
     merged.rows.push_back({.key = std::move(entry.key),
@@ -57,7 +58,7 @@ FanOutScan::FanOutScan(Scan scan, uint32_t fingerprint)
       merge_(BoundsOf(scan_), scan_.count_only, limits_) {}
 
 std::vector<FanOut::Part> FanOutScan::NextParts(const RouteTable& routes) {
-  asked_ = sharding::CutAlong(merge_.Missing(), ArcsOf(routes));
+  asked_ = sharding::CutAlong(merge_.Missing(), SlotRangesOf(routes));
   asked_range_ = merge_.range();
   const sharding::PageLimits share =
       sharding::ShareOf(limits_, std::max(asked_.size(), routes.shards().size()));
@@ -69,23 +70,24 @@ std::vector<FanOut::Part> FanOutScan::NextParts(const RouteTable& routes) {
   part.page_bytes = share.bytes;
   std::vector<Part> parts;
   parts.reserve(asked_.size());
-  for (const sharding::Arc& slots : asked_) {
+  for (const sharding::SlotRange& slots : asked_) {
     part.slots = slots;
     parts.push_back({.operation = part, .slot = slots.first});
   }
   return parts;
 }
 
-Status FanOutScan::OnPartDone(size_t part, StatusOr<Result> answer) {
+Status FanOutScan::OnPartDone(size_t part, StatusOr<Result> result) {
+  StatusOr<ShardPage> answer = ResultAs<ShardPage>(std::move(result));
   if (!answer.ok()) return answer.status();
-  auto& page = std::get<ShardPage>(*answer);
-  if (!page.arc.has_value() || !page.arc->Contains(asked_[part].first)) {
+  ShardPage& page = *answer;
+  if (!page.slot_range.has_value() || !page.slot_range->Contains(asked_[part].first)) {
     return Status(StatusCode::kInternal,
                   "the server does not say which slots its page of a scan is of", "INTERNAL");
   }
   lag_ = std::max(lag_, page.lag);
-  const sharding::Arc arc = *page.arc;
-  merge_.Take(asked_[part], asked_range_, ToMerge(std::move(page), arc));
+  const sharding::SlotRange slot_range = *page.slot_range;
+  merge_.Take(asked_[part], asked_range_, ToMerge(std::move(page), slot_range));
   return Status();
 }
 

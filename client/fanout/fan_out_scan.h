@@ -19,7 +19,7 @@ class FanOutScan final : public FanOut {
   static StatusOr<std::unique_ptr<FanOut>> Of(Scan scan);
 
   std::vector<Part> NextParts(const RouteTable& routes) override;
-  Status OnPartDone(size_t part, StatusOr<Result> answer) override;
+  Status OnPartDone(size_t part, StatusOr<Result> result) override;
   Result End() override;
 
  private:
@@ -32,7 +32,7 @@ class FanOutScan final : public FanOut {
   std::chrono::milliseconds lag_{0};
 
   // The latest round.
-  std::vector<sharding::Arc> asked_;
+  std::vector<sharding::SlotRange> asked_;
   sharding::ScanBounds asked_range_;
 };
 

@@ -11,9 +11,9 @@
 
 #include <cstdint>
 
+#include "base/backoff.h"
 #include "base/clock.h"
 #include "base/random.h"
-#include "client/calls/backoff.h"
 
 namespace flotilla::client {
 

@@ -5,7 +5,6 @@
 #ifndef FLOTILLA_CLIENT_ROUTING_NEAR_REPLICAS_H_
 #define FLOTILLA_CLIENT_ROUTING_NEAR_REPLICAS_H_
 
-#include <chrono>
 #include <map>
 #include <string>
 #include <string_view>
@@ -14,6 +13,7 @@
 
 #include "base/clock.h"
 #include "base/ids.h"
+#include "base/limit.h"
 #include "client/calls/pending_call.h"
 #include "client/routing/kv_channel.h"
 #include "client/routing/node_link.h"
@@ -23,7 +23,7 @@ namespace flotilla::client {
 
 class NearReplicas {
  public:
-  static constexpr Duration kRefreshInterval = std::chrono::seconds(10);
+  FLOTILLA_LIMIT(Duration, kRefreshInterval, 10s, 200ms);
 
   // With an empty zone no replica is near.
   explicit NearReplicas(std::string zone) : zone_(std::move(zone)) {}

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/check.h"
+#include "base/limit.h"
 
 namespace flotilla::client {
 
@@ -11,10 +12,10 @@ namespace {
 // Large calls work on networks as slow as 1 MB/s.
 constexpr Duration kTimePerByte = std::chrono::microseconds(1);
 // The allowance is capped: of thousands of unanswered calls, most are not waiting for bandwidth.
-constexpr Duration kTransferTimeMax = std::chrono::seconds(4);
+FLOTILLA_LIMIT(Duration, kTransferTimeMax, 4s, 100ms);
 
-constexpr int kTimeoutFactorMax = 4;
-constexpr Duration kTimeoutFactorLasts = std::chrono::minutes(1);
+FLOTILLA_LIMIT(int, kTimeoutFactorMax, 4, 2);
+FLOTILLA_LIMIT(Duration, kTimeoutFactorLasts, 1min, 1s);
 
 // KvChannel reports the result of a connection attempt within this time.
 constexpr Duration kConnectTime = std::chrono::seconds(1);
@@ -35,7 +36,7 @@ void Prefetch(const PendingCall& call) {
 
 // Each try starts over, so short ones would all fail while a disk is slow. The test reads still
 // detect a node that is cut off.
-constexpr Duration kTimeForSnapshot = std::chrono::seconds(30);
+FLOTILLA_LIMIT(Duration, kTimeForSnapshot, 30s, 2s);
 
 bool TakesSnapshot(const Operation& operation) {
   if (const auto* get = std::get_if<BatchGet>(&operation)) return get->snapshot;
@@ -67,6 +68,7 @@ NodeLink::NodeLink(std::string endpoint, const LinkLimits& limits, const Clock& 
       breaker_(limits.backoff) {}
 
 void NodeLink::Enqueue(PendingCall& call) {
+  FLOTILLA_CHECK_EQ(call.needs_session, call.session != nullptr);
   call.stage = PendingCall::Stage::kQueued;
   call.link = this;
   call.last_endpoint = endpoint_;
@@ -76,7 +78,8 @@ void NodeLink::Enqueue(PendingCall& call) {
 void NodeLink::Remove(PendingCall& call) {
   FLOTILLA_CHECK(call.link == this);
   if (call.stage == PendingCall::Stage::kSent) {
-    by_try_.erase(call.try_id);
+    const size_t erased = by_try_.erase(call.try_id);
+    FLOTILLA_CHECK(erased == 1 && call.sent_bytes <= unanswered_bytes_);
     unanswered_bytes_ -= call.sent_bytes;
     if (std::exchange(call.parked_until, std::nullopt).has_value()) --parked_;
   }
@@ -86,6 +89,7 @@ void NodeLink::Remove(PendingCall& call) {
 }
 
 void NodeLink::Unpark(PendingCall& call) {
+  FLOTILLA_CHECK(call.link == this && call.parked_until.has_value() && parked_ > 0);
   ExpectReply(clock_.Now());
   call.parked_until.reset();
   --parked_;
@@ -97,8 +101,7 @@ void NodeLink::ExpectReply(MonoTime now) {
 }
 
 Duration NodeLink::TransferTime() const {
-  constexpr size_t kBytesMax = kTransferTimeMax / kTimePerByte;
-  return std::min(unanswered_bytes_, kBytesMax) * kTimePerByte;
+  return std::min<size_t>(unanswered_bytes_, kTransferTimeMax / kTimePerByte) * kTimePerByte;
 }
 
 // While calls wait, each probe renews the finding. An older one may have been fixed since.
@@ -112,9 +115,9 @@ MonoTime NodeLink::TestIfQuiet(const PendingCall& call) {
   const MonoTime quiet_at = std::max(heard_at_, busy_since_) + limits_.quiet_after;
   if (now < quiet_at) return quiet_at;
   if (call.slot.has_value() && !std::exchange(is_tested_, true)) {
-    // The caller has rights to its own keys, and perhaps to no others.
+    // The caller has permissions to its own keys, and perhaps to no others.
     std::string key = KeyNear(call.call.operation);
-    Scan test{.range = {key, key}, .slots = sharding::Arc{*call.slot, *call.slot}};
+    Scan test{.range = {key, key}, .slots = sharding::SlotRange{*call.slot, *call.slot}};
     unsent_test_.emplace(call.shard, std::move(test));
   }
   return now + limits_.quiet_after;
@@ -147,10 +150,12 @@ void NodeLink::ProbeIfDue() {
 }
 
 void NodeLink::SendBatch(const RouteTable& routes) {
+  FLOTILLA_CHECK_LE(parked_, by_try_.size());
   const MonoTime now = clock_.Now();
   std::vector<OutgoingOperation> batch;
   size_t bytes = 0;
   while (PendingCall* call = outbox_.front()) {
+    FLOTILLA_CHECK(call->link == this && call->stage == PendingCall::Stage::kQueued);
     const size_t payload = PayloadBytes(call->call.operation);
     const bool full =
         batch.size() >= limits_.max_batch_operations || bytes + payload > limits_.max_batch_bytes;
@@ -207,6 +212,8 @@ OutgoingOperation NodeLink::Outgoing(PendingCall& call, size_t payload, const Ro
     out.session_token = call.session->token;
     out.sequence = call.sequence;
     out.acknowledged_below = call.session->acknowledged_below();
+    // Otherwise the shard may forget the answer that a retry needs.
+    FLOTILLA_CHECK_LE(out.acknowledged_below, out.sequence);
     out.first_try = !call.ambiguous;
   }
   out.timeout =
@@ -232,12 +239,12 @@ void NodeLink::Break(const Status& why) {
   owner_.OnLinkDown(*this, why, sent, unsent);
 }
 
-void NodeLink::GiveUp(const Status& why) {
+void NodeLink::GiveUp() {
   if (open_) {
     timeout_factor_ = std::min(2 * timeout_factor_, kTimeoutFactorMax);
     gave_up_at_ = clock_.Now();
   }
-  Break(why);
+  Break(Status(StatusCode::kUnavailable, endpoint_ + " does not answer", reason::kUnreachable));
 }
 
 void NodeLink::OnOpen() {

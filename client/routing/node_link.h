@@ -46,7 +46,7 @@ class NodeLink final : public KvConnectionEvents {
   class Owner {
    public:
     virtual void OnLinkOpen(NodeLink& link) = 0;
-    virtual void OnLinkReply(NodeLink& link, PendingCall& call, Reply reply) = 0;
+    virtual void OnLinkReply(NodeLink& link, PendingCall& call, Reply&& reply) = 0;
     // The node refused a try that the client has already abandoned.
     virtual void OnLinkLateRefusal(NodeLink& link, const ServerError& error) = 0;
     virtual void OnLinkShardMap(NodeLink& link, StatusOr<ShardMap> map) = 0;
@@ -112,7 +112,7 @@ class NodeLink final : public KvConnectionEvents {
   // Closes the connection and notifies the owner.
   void Break(const Status& why);
   // Like Break, for a node that was silent too long.
-  void GiveUp(const Status& why);
+  void GiveUp();
 
  private:
   void OnOpen() override;

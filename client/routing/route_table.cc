@@ -10,14 +10,15 @@ namespace flotilla::client {
 namespace {
 
 bool ByFirstSlot(const ShardRoute& a, const ShardRoute& b) {
-  return a.descriptor.arc.first < b.descriptor.arc.first;
+  return a.descriptor.slot_range.first < b.descriptor.slot_range.first;
 }
 
 // `routes` are disjoint and sorted.
-bool OverlapsAny(const std::vector<ShardRoute>& routes, const sharding::Arc& arc) {
-  const auto next = std::ranges::partition_point(
-      routes, [&](const ShardRoute& route) { return route.descriptor.arc.last < arc.first; });
-  return next != routes.end() && next->descriptor.arc.first <= arc.last;
+bool OverlapsAny(const std::vector<ShardRoute>& routes, const sharding::SlotRange& slot_range) {
+  const auto next = std::ranges::partition_point(routes, [&](const ShardRoute& route) {
+    return route.descriptor.slot_range.last < slot_range.first;
+  });
+  return next != routes.end() && next->descriptor.slot_range.first <= slot_range.last;
 }
 
 }  // namespace
@@ -32,7 +33,7 @@ bool RouteTable::Update(const ShardMap& map, OnSplit on_split) {
   for (const ShardRoute& route : map.shards) {
     const ShardRoute* known = by_id[route.descriptor.shard];
     if (known == nullptr) {
-      const ShardRoute* parent = Find(route.descriptor.arc.first);
+      const ShardRoute* parent = Find(route.descriptor.slot_range.first);
       if (parent != nullptr) on_split(route.descriptor.shard, parent->descriptor.shard);
     }
     const bool outdated = known != nullptr && known->descriptor.version > route.descriptor.version;
@@ -45,7 +46,8 @@ bool RouteTable::Update(const ShardMap& map, OnSplit on_split) {
   // Halves of one split seen at different versions may overlap: the newer claim holds.
   std::vector<ShardRoute> disjoint;
   for (ShardRoute& route : fresh) {
-    if (!disjoint.empty() && disjoint.back().descriptor.arc.last >= route.descriptor.arc.first) {
+    if (!disjoint.empty() &&
+        disjoint.back().descriptor.slot_range.last >= route.descriptor.slot_range.first) {
       if (disjoint.back().descriptor.version >= route.descriptor.version) continue;
       disjoint.pop_back();
     }
@@ -53,7 +55,8 @@ bool RouteTable::Update(const ShardMap& map, OnSplit on_split) {
   }
   for (const ShardRoute& route : disjoint) by_id.erase(route.descriptor.shard);
   std::erase_if(shards_, [&](const ShardRoute& known) {
-    return !by_id.contains(known.descriptor.shard) || OverlapsAny(disjoint, known.descriptor.arc);
+    return !by_id.contains(known.descriptor.shard) ||
+           OverlapsAny(disjoint, known.descriptor.slot_range);
   });
   std::ranges::move(shards_, std::back_inserter(disjoint));
   std::sort(disjoint.begin(), disjoint.end(), ByFirstSlot);
@@ -76,12 +79,13 @@ void RouteTable::ForgetLeader(std::string_view endpoint) {
 }
 
 const ShardRoute* RouteTable::Find(sharding::Slot slot) const {
-  auto behind = std::upper_bound(
-      shards_.begin(), shards_.end(), slot,
-      [](sharding::Slot s, const ShardRoute& route) { return s < route.descriptor.arc.first; });
+  auto behind = std::upper_bound(shards_.begin(), shards_.end(), slot,
+                                 [](sharding::Slot s, const ShardRoute& route) {
+                                   return s < route.descriptor.slot_range.first;
+                                 });
   if (behind == shards_.begin()) return nullptr;
   const ShardRoute& candidate = *std::prev(behind);
-  return candidate.descriptor.arc.Contains(slot) ? &candidate : nullptr;
+  return candidate.descriptor.slot_range.Contains(slot) ? &candidate : nullptr;
 }
 
 const ShardRoute* RouteTable::Find(ShardId shard) const {

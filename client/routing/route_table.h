@@ -46,7 +46,7 @@ class RouteTable {
  private:
   ShardRoute* FindShard(ShardId shard);
 
-  // By first slot; arcs do not overlap.
+  // By first slot; slot ranges do not overlap.
   std::vector<ShardRoute> shards_;
   ClusterId cluster_;
 };

@@ -90,7 +90,7 @@ class StatusCollector {
   std::set<NodeAddress> named_;
   std::set<NodeAddress> asked_;
   std::set<uint64_t> answered_;
-  std::set<uint64_t> listed_;        // in some node's copy of the directory
+  std::set<uint64_t> listed_;        // in some node's copy of the metadata shard
   std::set<std::string> answering_;  // endpoints
 };
 

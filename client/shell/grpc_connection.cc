@@ -5,6 +5,7 @@
 #include <string_view>
 #include <thread>
 
+#include "base/backoff.h"
 #include "base/net/connect_error.h"
 #include "base/posix/posix_clock.h"
 #include "base/posix/posix_name_resolver.h"
@@ -72,7 +73,7 @@ std::vector<DialTarget> AwaitTargets(const std::vector<std::string>& endpoints, 
   // Names that wait for the second name server come one shortly after the other.
   std::optional<MonoTime> first_known_at;
   // Most names resolve in less than a millisecond.
-  for (Duration pause = kNameIntervalLeast;; pause = std::min(2 * pause, kNameIntervalMost)) {
+  for (uint32_t polls = 0;; ++polls) {
     std::vector<DialTarget> targets;
     for (const std::string& endpoint : endpoints) {
       targets.push_back(FindTarget(SystemNames(), endpoint));
@@ -86,7 +87,7 @@ std::vector<DialTarget> AwaitTargets(const std::vector<std::string>& endpoints, 
     });
     const MonoTime limit = first_known_at ? *first_known_at + timeout : begun_at + first_timeout;
     if (is_settled || now >= limit) return targets;
-    std::this_thread::sleep_for(pause);
+    std::this_thread::sleep_for(DoubledDelay({kNameIntervalLeast, kNameIntervalMost}, polls));
   }
 }
 

@@ -15,6 +15,8 @@ namespace {
 constexpr Duration kLongestWait = std::chrono::seconds(10);
 // After this many events the loop serves calls and timers again.
 constexpr int kEventsPerTurn = 64;
+// How long Stop waits for cancelled operations.
+constexpr Duration kDrainTime = std::chrono::milliseconds(200);
 
 gpr_timespec After(Duration wait) {
   return gpr_time_add(gpr_now(GPR_CLOCK_MONOTONIC),
@@ -37,11 +39,33 @@ void GrpcEventLoop::Stop(Task last) {
     last();
     stopping_ = true;
   });
-  stopped_.get_future().wait();
+  thread_.join();
   // The caller shuts the queue down, rather than the loop's thread: Post may still be about to set
   // the alarm after `last` has run, and gRPC aborts if the queue is shut down by then.
-  queue_.Shutdown();
-  thread_.join();
+  queue_->Shutdown();
+  Drain();
+}
+
+// gRPC cannot cancel a write that a full socket has blocked, and ends it only when the connection
+// times out. So a thread of its own waits for such a write.
+void GrpcEventLoop::Drain() {
+  const gpr_timespec deadline = After(kDrainTime);
+  while (true) {
+    void* tag = nullptr;
+    bool ok = false;
+    const auto next = queue_->AsyncNext(&tag, &ok, deadline);
+    if (next == grpc::CompletionQueue::SHUTDOWN) return;
+    if (next == grpc::CompletionQueue::GOT_EVENT) {
+      static_cast<CompletionEvent*>(tag)->OnCompletion(ok);
+    } else if (!alarm_set_.load()) {  // the alarm's tag must not outlive the loop
+      break;
+    }
+  }
+  std::thread([queue = std::move(queue_)] {
+    void* tag = nullptr;
+    bool ok = false;
+    while (queue->Next(&tag, &ok)) static_cast<CompletionEvent*>(tag)->OnCompletion(ok);
+  }).detach();
 }
 
 void GrpcEventLoop::Wake() {
@@ -49,7 +73,8 @@ void GrpcEventLoop::Wake() {
   if (!sleeping_.exchange(false)) return;
   // The previous alarm may still be on its way; then it serves for this wake-up too.
   if (alarm_set_.exchange(true)) return;
-  alarm_.Set(&queue_, gpr_time_0(GPR_CLOCK_MONOTONIC), static_cast<CompletionEvent*>(&wake_up_));
+  alarm_.Set(queue_.get(), gpr_time_0(GPR_CLOCK_MONOTONIC),
+             static_cast<CompletionEvent*>(&wake_up_));
 }
 
 void GrpcEventLoop::Post(Task task) {
@@ -83,10 +108,6 @@ void GrpcEventLoop::Run() {
     RunTimers();
     if (!stopping_) Poll();
   }
-  stopped_.set_value();
-  void* tag = nullptr;
-  bool ok = false;
-  while (queue_.Next(&tag, &ok)) static_cast<CompletionEvent*>(tag)->OnCompletion(ok);
 }
 
 void GrpcEventLoop::RunPosted() {
@@ -121,7 +142,7 @@ void GrpcEventLoop::Poll() {
   for (int events = 0; events < kEventsPerTurn; ++events) {
     void* tag = nullptr;
     bool ok = false;
-    const auto next = queue_.AsyncNext(&tag, &ok, deadline);
+    const auto next = queue_->AsyncNext(&tag, &ok, deadline);
     sleeping_.store(false);
     if (next != grpc::CompletionQueue::GOT_EVENT) return;
     static_cast<CompletionEvent*>(tag)->OnCompletion(ok);

@@ -4,8 +4,8 @@
 #define FLOTILLA_CLIENT_SHELL_GRPC_EVENT_LOOP_H_
 
 #include <atomic>
-#include <future>
 #include <map>
+#include <memory>
 #include <thread>
 #include <utility>
 #include <vector>
@@ -38,7 +38,8 @@ class GrpcEventLoop final : public Executor {
 
   void Start();
   // Runs `last` on the loop's thread, then stops and joins the thread. After `last`, every
-  // operation that holds a tag must be about to complete.
+  // operation that holds a tag must be cancelled. It may complete on any thread after the loop is
+  // gone.
   void Stop(Task last);
 
   // Makes a turn happen soon. Cheap while the thread is busy.
@@ -48,7 +49,7 @@ class GrpcEventLoop final : public Executor {
   TimerId PostAt(MonoTime when, Task task) override;
   void Cancel(TimerId timer) override;
 
-  grpc::CompletionQueue& queue() { return queue_; }
+  grpc::CompletionQueue& queue() { return *queue_; }
 
  private:
   class WakeUp final : public CompletionEvent {
@@ -61,6 +62,7 @@ class GrpcEventLoop final : public Executor {
   };
 
   void Run();
+  void Drain();
   void RunPosted();
   void RunTimers();
   // Waits for an event, at most until the next timer, and handles all that are there.
@@ -69,10 +71,9 @@ class GrpcEventLoop final : public Executor {
 
   const Clock& clock_;
   Task turn_;
-  grpc::CompletionQueue queue_;
+  std::unique_ptr<grpc::CompletionQueue> queue_ = std::make_unique<grpc::CompletionQueue>();
   std::thread thread_;
-  bool stopping_ = false;       // on the thread
-  std::promise<void> stopped_;  // set once the thread starts no more work
+  bool stopping_ = false;  // on the thread
 
   // Wake: the waker sets wanted_ and then looks at sleeping_, the sleeper the other way round, so
   // that at least one of them sees the other.

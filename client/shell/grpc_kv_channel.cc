@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/backoff.h"
 #include "base/net/connect_error.h"
 #include "base/posix/posix_name_resolver.h"
 #include "client/shell/grpc_connection.h"
@@ -53,8 +54,8 @@ class Stream : public std::enable_shared_from_this<Stream> {
     if (target_.is_known()) {
       Start();
     } else if (target_.pending && clock_.Now() < open_by_) {
-      timer_ = loop_.PostAt(clock_.Now() + name_interval_, [this] { Open(); });
-      name_interval_ = std::min(2 * name_interval_, kResolvePollMax);
+      const Duration pause = DoubledDelay({kResolvePollMin, kResolvePollMax}, name_polls_++);
+      timer_ = loop_.PostAt(clock_.Now() + pause, [this] { Open(); });
     } else {
       // The look-up goes on: the next attempt may find its answer.
       timer_ = loop_.PostAt(clock_.Now(), [this] { ReportClosed(); });
@@ -227,7 +228,7 @@ class Stream : public std::enable_shared_from_this<Stream> {
   const MonoTime open_by_;
   DialTarget target_;
   uint64_t login_generation_ = 0;
-  Duration name_interval_ = kResolvePollMin;
+  uint32_t name_polls_ = 0;
   std::unique_ptr<v1::KvService::Stub> kv_;
   std::unique_ptr<v1::ClusterService::Stub> cluster_;
   KvConnectionEvents* events_;  // null: abandoned

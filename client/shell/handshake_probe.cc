@@ -147,7 +147,7 @@ class SocketProbe final : public HandshakeProbe {
     X509_STORE* const store = SSL_CTX_get_cert_store(context);
     // gRPC trusts every certificate in the file, also an intermediate without its root.
     X509_STORE_set_flags(store, X509_V_FLAG_PARTIAL_CHAIN);
-    for (const auto& authority : files_->authorities) X509_STORE_add_cert(store, authority.get());
+    for (const auto& ca : files_->ca_certs) X509_STORE_add_cert(store, ca.get());
     SSL_CTX_set_verify(context, SSL_VERIFY_PEER, nullptr);
     SSL_CTX_set_cert_verify_callback(context, VerifyNode, this);
     SSL_CTX_set_cert_cb(context, NoteCertificateRequest, this);

@@ -34,7 +34,7 @@ constexpr std::pair<const char*, std::string Credentials::*> kVariables[] = {
 
 void FindFiles(Credentials& given) {
   if (given.certs_folder.empty()) return;
-  if (given.ca_file.empty()) given.ca_file = AuthorityStem(given.certs_folder) + ".crt";
+  if (given.ca_file.empty()) given.ca_file = CaStem(given.certs_folder) + ".crt";
   const std::string stem = ClientStem(given.certs_folder, given.user);
   if (!given.cert_file.empty() || ::access((stem + ".crt").c_str(), F_OK) != 0) return;
   given.cert_file = stem + ".crt";
@@ -47,7 +47,7 @@ std::string ComplaintAbout(const Credentials& given, std::string_view endpoints)
            "file";
   if (!given.cert_file.empty() && given.ca_file.empty())
     return "a client certificate also needs the CA certificate; set --ca-file or --certs";
-  // The system's authorities are trusted only when named, since a cluster usually has its own.
+  // The system's CAs are trusted only when named, since a cluster usually has its own.
   if (given.ca_file.empty() && AsksForTls(endpoints)) {
     return "an https endpoint needs TLS, but no CA is given to verify the nodes; set "
            "--ca-file or --certs (FLOTILLA_CA_FILE, FLOTILLA_CERTS)";
@@ -113,7 +113,7 @@ class Login::Tls {
     return absl::OkStatus();
   }
 
-  // Precondition: Read has succeeded once. Given no authority, gRPC would trust the system's.
+  // Precondition: Read has succeeded once. Given no CA, gRPC would trust the system's.
   std::shared_ptr<const DecodedTlsFiles> files() const {
     MutexLock lock(mu_);
     return files_;
@@ -188,7 +188,7 @@ std::shared_ptr<grpc::ChannelCredentials> Login::ForChannel() const {
   // A renewal may be half done, or the caller may have closed its pipe.
   tls_->Read().IgnoreError();
   const TlsFiles pem = tls_->files()->pem;
-  return grpc::SslCredentials({pem.authorities, pem.key, pem.certificate});
+  return grpc::SslCredentials({pem.ca_certs, pem.key, pem.certificate});
 }
 
 std::shared_ptr<const DecodedTlsFiles> Login::tls_files() const {

@@ -25,7 +25,7 @@ namespace flotilla::client {
 class Login {
  public:
   // `endpoints` is the list as the user wrote it. INVALID_ARGUMENT: a file is unusable, the parts
-  // do not fit together, or an endpoint asks for TLS and the credentials name no authority.
+  // do not fit together, or an endpoint asks for TLS and the credentials name no CA.
   static StatusOr<Login> Of(std::string_view endpoints, Credentials credentials);
 
   // Reads the files again, and uses the last good ones while they are unusable. Thread-safe.

@@ -1,4 +1,4 @@
-// Decodes the balancer's plan, as the directory's leader reports it.
+// Decodes the balancer's plan, as the metadata leader reports it.
 #include <string>
 
 #include "client/wire/wire_codec.h"

@@ -45,11 +45,11 @@ BatchGetResult DecodeInto(v1::BatchGetResponse& response) {
   return result;
 }
 
-// Returns nullopt if the slots do not form an arc of the ring that this client knows.
-std::optional<sharding::Arc> ArcOf(uint32_t first_slot, uint32_t last_slot) {
+// Returns nullopt if the slots do not form a slot range of the ring that this client knows.
+std::optional<sharding::SlotRange> SlotRangeOf(uint32_t first_slot, uint32_t last_slot) {
   if (last_slot >= sharding::kSlotCount || first_slot > last_slot) return std::nullopt;
-  return sharding::Arc{sharding::Slot{static_cast<uint16_t>(first_slot)},
-                       sharding::Slot{static_cast<uint16_t>(last_slot)}};
+  return sharding::SlotRange{sharding::Slot{static_cast<uint16_t>(first_slot)},
+                             sharding::Slot{static_cast<uint16_t>(last_slot)}};
 }
 
 ShardPage DecodeInto(v1::ScanResponse& response) {
@@ -59,7 +59,8 @@ ShardPage DecodeInto(v1::ScanResponse& response) {
   page.count = response.count();
   page.resume_key = std::move(*response.mutable_resume_key());
   if (response.state().has_slots()) {
-    page.arc = ArcOf(response.state().slots().first_slot(), response.state().slots().last_slot());
+    page.slot_range =
+        SlotRangeOf(response.state().slots().first_slot(), response.state().slots().last_slot());
   }
   page.lag = LagOf(response.state());
   return page;
@@ -104,9 +105,9 @@ LeaseInfo DecodeInto(v1::GetLeaseResponse& response) {
 }
 
 ShardDeletion DecodeInto(v1::DeleteRangeResponse& page) {
-  return {
-      page.deleted(), std::move(*page.mutable_resume_key()),
-      page.has_slots() ? ArcOf(page.slots().first_slot(), page.slots().last_slot()) : std::nullopt};
+  return {page.deleted(), std::move(*page.mutable_resume_key()),
+          page.has_slots() ? SlotRangeOf(page.slots().first_slot(), page.slots().last_slot())
+                           : std::nullopt};
 }
 
 Outcome DecodeOutcome(v1::Outcome outcome) {
@@ -263,10 +264,11 @@ ShardMap DecodeShardMap(const v1::GetShardMapResponse& response) {
     map.zoned_nodes.push_back({node.client_address(), node.zone()});
   }
   for (const v1::Shard& shard : response.shards()) {
-    const std::optional<sharding::Arc> arc = ArcOf(shard.first_slot(), shard.last_slot());
-    if (!arc.has_value()) continue;
-    map.shards.push_back(
-        {{ShardId(shard.shard_id()), *arc, shard.shard_version()}, shard.route().leader_address()});
+    const std::optional<sharding::SlotRange> slot_range =
+        SlotRangeOf(shard.first_slot(), shard.last_slot());
+    if (!slot_range.has_value()) continue;
+    map.shards.push_back({{ShardId(shard.shard_id()), *slot_range, shard.shard_version()},
+                          shard.route().leader_address()});
     for (const uint64_t voter : shard.voter_node_ids()) {
       const auto found = zoned.find(voter);
       if (found == zoned.end()) continue;

@@ -11,12 +11,15 @@
 
 #include "base/check.h"
 #include "base/decimal.h"
+#include "base/limit.h"
+#include "base/relation.h"
 #include "base/status_macros.h"
 #include "kv/apply/redis_calls.h"
 #include "kv/rows/key_rows.h"
 #include "kv/rows/leases.h"
 #include "kv/rows/lock_checks.h"
 #include "kv/rows/rows.h"
+#include "kv/typed_results.h"
 
 namespace flotilla::kv {
 
@@ -25,8 +28,8 @@ namespace {
 // A page of a delete-range also ends after this many rows or bytes, so that one command cannot hold
 // up the shard: it reads the rows of other shards, although it leaves them alone. The numbers are
 // part of the log's meaning, so all replicas must agree on them.
-constexpr uint32_t kMaxRowsPerDeletePage = 10'000;
-constexpr uint64_t kMaxBytesPerDeletePage = 4 << 20;
+FLOTILLA_LIMIT(uint32_t, kMaxRowsPerDeletePage, 10'000, 1);
+FLOTILLA_LIMIT(uint64_t, kMaxBytesPerDeletePage, 4 << 20, 1);
 
 bool Matches(const Condition& condition, const std::optional<DataRow>& row) {
   switch (condition.kind) {
@@ -151,7 +154,7 @@ class DataOperations {
 
   absl::StatusOr<CommandResult> Run(const DeleteRange& range) {
     std::vector<std::string> to_delete;
-    CommandResult result{.arc = scope_.arc};
+    CommandResult result{.slot_range = scope_.slot_range};
     uint32_t rows_read = 0;
     uint64_t bytes_read = 0;
     const std::string end =
@@ -167,7 +170,8 @@ class DataOperations {
       bytes_read += key.size() + value.size();
       const auto row = DecodeLiveRow(value, scope_.expiry.clock_ms);
       const bool has_expired = row.ok() && !row->has_value();
-      if (!has_expired && scope_.arc.Contains(sharding::SlotOf(key))) to_delete.emplace_back(key);
+      if (!has_expired && scope_.slot_range.Contains(sharding::SlotOf(key)))
+        to_delete.emplace_back(key);
       return true;
     };
     FLOTILLA_RETURN_IF_ERROR(
@@ -188,7 +192,7 @@ class DataOperations {
     FLOTILLA_ASSIGN_OR_RETURN(const std::optional<LeaseId> id,
                               CreateLease(scope_, sharding::SlotOf(grant.key), grant.ttl_ms));
     if (!id.has_value()) return Failure(ResultCode::kTooManyLeases);
-    return CommandResult{.version = id->number, .arc = sharding::Arc{id->slot, id->slot}};
+    return GrantLeaseResult{*id}.ToResult();
   }
 
   absl::StatusOr<CommandResult> Run(const RenewLease& renew) {
@@ -198,7 +202,7 @@ class DataOperations {
     FLOTILLA_ASSIGN_OR_RETURN(const bool holds, Holds(renew.condition));
     if (!holds) return Failure(ResultCode::kCompareFailed);
     RestartTtl(scope_, *lease);
-    return CommandResult{.version = lease->ttl_ms};
+    return RenewLeaseResult{lease->ttl_ms}.ToResult();
   }
 
   absl::StatusOr<CommandResult> Run(const LeasePut& put) {
@@ -227,7 +231,7 @@ class DataOperations {
     FLOTILLA_ASSIGN_OR_RETURN(const std::optional<DataRow> holder, FindAndPay(lock.key));
     if (holder.has_value()) {
       if (holder->lease != lock.lease.number) return RefuseLock(lock, *holder);
-      return CommandResult{.version = holder->created_version};
+      return LockResult{.fencing_token = holder->created_version}.ToResult();
     }
     if (lock.yields) return Failure(ResultCode::kCompareFailed);
     return WriteLeased(lock.key, lock.value, std::nullopt, lock.lease, /*is_lock=*/true);
@@ -235,14 +239,12 @@ class DataOperations {
 
   absl::StatusOr<CommandResult> RefuseLock(const Lock& lock, DataRow holder) const {
     holder.value = holder.value.substr(0, kShownLockValueBytes);
-    CommandResult refusal{.code = ResultCode::kCompareFailed,
-                          .version = holder.created_version,
-                          .rows = {ToRow(lock.key, holder)}};
-    if (holder.lease == 0) return refusal;
+    LockResult refusal{ResultCode::kCompareFailed, holder.created_version, ToRow(lock.key, holder)};
+    if (holder.lease == 0) return refusal.ToResult();
     FLOTILLA_ASSIGN_OR_RETURN(const std::optional<Lease> lease,
                               FindLease(scope_.rows, {lock.lease.slot, holder.lease}));
-    if (lease.has_value()) refusal.value = lease->user;
-    return refusal;
+    if (lease.has_value()) refusal.holder_user = lease->user;
+    return refusal.ToResult();
   }
 
   absl::StatusOr<bool> HoldAll(const std::vector<Condition>& conditions) {

@@ -102,7 +102,7 @@ absl::Status RecordChangesOf(const TxnPart& part, const CommandScope& scope) {
   scope.budget.Spend(part.bytes);
   KeyRows keys(scope);
   for (const Intent& intent : intents) {
-    if (!scope.arc.Contains(sharding::SlotOf(intent.key))) continue;
+    if (!scope.slot_range.Contains(sharding::SlotOf(intent.key))) continue;
     FLOTILLA_RETURN_IF_ERROR(RecordIntent(part, intent, keys));
   }
   return absl::OkStatus();
@@ -113,7 +113,7 @@ absl::Status ApplyIntents(const TxnPart& part, const CommandScope& scope) {
   scope.budget.Spend(part.bytes);
   KeyRows keys(scope);
   for (Intent& intent : intents) {
-    if (!scope.arc.Contains(sharding::SlotOf(intent.key))) continue;
+    if (!scope.slot_range.Contains(sharding::SlotOf(intent.key))) continue;
     if (!part.is_recorded()) FLOTILLA_RETURN_IF_ERROR(RecordIntent(part, intent, keys));
     if (intent.hands_over_hash) FLOTILLA_RETURN_IF_ERROR(keys.DetachHash(intent.key));
     if (intent.fields.has_value()) ApplyFields(*std::move(intent.fields), scope.rows);

@@ -16,6 +16,7 @@
 #include "kv/rows/key_rows.h"
 #include "kv/rows/leases.h"
 #include "kv/rows/rows.h"
+#include "kv/typed_results.h"
 
 namespace flotilla::kv {
 
@@ -82,21 +83,25 @@ class Reader {
   }
 
   absl::Status operator()(const GetLease& get) {
-    if (!as_of_.descriptor.arc.Contains(get.lease.slot)) return WrongShard();
+    if (!as_of_.descriptor.slot_range.Contains(get.lease.slot)) return WrongShard();
     const EngineRows rows(state_);
     FLOTILLA_ASSIGN_OR_RETURN(const std::optional<Lease> lease, FindLease(rows, get.lease));
     if (!lease.has_value()) return absl::OkStatus();
+    if (locks_ != nullptr) {
+      // A transaction may keep a key alive whose own TTL has run out.
+      FLOTILLA_ASSIGN_OR_RETURN(keys_of_lease_, AttachedKeys(rows, get.lease, /*clock_ms=*/0));
+    }
     FLOTILLA_ASSIGN_OR_RETURN(std::vector<std::string> keys,
                               AttachedKeys(rows, get.lease, clock_ms_));
     for (std::string& key : keys) result_.rows.emplace_back(Row{.key = std::move(key)});
-    result_.lease_ttl_ms = lease->ttl_ms;
-    result_.count = lease->expiry.MillisLeft(clock_ms_, get.unix_ms, kLongestTick.count());
+    const uint64_t left_ms = lease->expiry.MillisLeft(clock_ms_, get.unix_ms, kLongestTick.count());
+    GetLeaseResult{.ttl_ms = lease->ttl_ms, .remaining_ms = left_ms}.AddTo(result_);
     return absl::OkStatus();
   }
 
   absl::Status operator()(const ListLeases& list) {
-    if (!as_of_.descriptor.arc.Contains(list.slots.first)) return WrongShard();
-    result_.arc = as_of_.descriptor.arc;
+    if (!as_of_.descriptor.slot_range.Contains(list.slots.first)) return WrongShard();
+    result_.slot_range = as_of_.descriptor.slot_range;
     return ReadLeasePage(state_, as_of_, list, result_);
   }
 
@@ -105,8 +110,8 @@ class Reader {
   }
 
   absl::Status operator()(const ReadChanges& read) {
-    if (!as_of_.descriptor.arc.Contains(read.slots.first)) return WrongShard();
-    result_.arc = as_of_.descriptor.arc;
+    if (!as_of_.descriptor.slot_range.Contains(read.slots.first)) return WrongShard();
+    result_.slot_range = as_of_.descriptor.slot_range;
     FLOTILLA_ASSIGN_OR_RETURN(ChangePage page, ReadChangePage(state_, as_of_, read));
     if (!page.has_more) result_.rows = KeysOfOpenTxns(as_of_, read);
     result_.change_pages.push_back(std::move(page));
@@ -114,9 +119,9 @@ class Reader {
   }
 
   absl::Status operator()(const GetTxn& get) {
-    if (!as_of_.descriptor.arc.Contains(get.id.home)) return WrongShard();
-    result_.arc = as_of_.descriptor.arc;
-    result_.count = as_of_.txns.FindRecord(get.id) != nullptr ? 1 : 0;
+    if (!as_of_.descriptor.slot_range.Contains(get.id.home)) return WrongShard();
+    result_.slot_range = as_of_.descriptor.slot_range;
+    GetTxnResult{.has_record = as_of_.txns.FindRecord(get.id) != nullptr}.AddTo(result_);
     return absl::OkStatus();
   }
 
@@ -127,7 +132,7 @@ class Reader {
   // The replica passes the pinned view as the state.
   absl::Status operator()(const ScanView& scan) {
     if (!scan.call.has_value()) return Scan(scan.page);
-    if (!as_of_.descriptor.arc.Contains(scan.AddressedSlot())) return WrongShard();
+    if (!as_of_.descriptor.slot_range.Contains(scan.AddressedSlot())) return WrongShard();
     // A retry would reach the same view.
     if (!Owns(*scan.call->FirstKey())) {
       return absl::InvalidArgumentError("the snapshot token is malformed");
@@ -146,9 +151,7 @@ class Reader {
       if (holder != kNoLockHolder) locked = use.key;
     };
     ListKeys(read, check);
-    if (std::holds_alternative<GetLease>(read.operation)) {
-      for (const std::optional<Row>& row : result_.rows) check({Access::kRead, row->key});
-    }
+    for (const std::string& key : keys_of_lease_) check({Access::kRead, key});
     if (locked.has_value()) Locked(holder, *locked);
   }
 
@@ -157,9 +160,9 @@ class Reader {
     if (page.shard_version != 0 && page.shard_version != as_of_.descriptor.version) {
       return WrongShard();
     }
-    const sharding::Arc& arc = as_of_.descriptor.arc;
-    if (page.slots.has_value() && !arc.Contains(page.slots->first)) return WrongShard();
-    result_.arc = arc;
+    const sharding::SlotRange& slot_range = as_of_.descriptor.slot_range;
+    if (page.slots.has_value() && !slot_range.Contains(page.slots->first)) return WrongShard();
+    result_.slot_range = slot_range;
     const std::unique_ptr<storage::RowIterator> rows = state_.NewIterator();
     return page.reverse ? ScanDown(page, *rows) : ScanUp(page, *rows);
   }
@@ -171,8 +174,8 @@ class Reader {
   }
 
   bool Owns(std::string_view key) const {
-    const sharding::Arc& arc = as_of_.descriptor.arc;
-    return arc.IsWholeRing() || arc.Contains(sharding::SlotOf(key));
+    const sharding::SlotRange& slot_range = as_of_.descriptor.slot_range;
+    return slot_range.HasAllSlots() || slot_range.Contains(sharding::SlotOf(key));
   }
 
   static bool IsWanted(const ScanPage& page, std::string_view key) {
@@ -268,6 +271,7 @@ class Reader {
   const uint32_t keyspace_;
   const LockTable* const locks_;  // null: there are none, or the read ignores them
   ReadResult& result_;
+  std::vector<std::string> keys_of_lease_;
   uint64_t bytes_ = 0;    // in the answer
   uint32_t visited_ = 0;  // rows looked at
 };

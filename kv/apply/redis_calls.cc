@@ -173,8 +173,9 @@ absl::StatusOr<std::vector<std::string>> ReadStore(uint32_t keyspace,
   uint64_t revision = as_of.revision;
   ExpiryState expiry = as_of.expiry;
   EntryBudget budget;
-  const CommandScope scope{
-      keyspace, as_of.limits, as_of.descriptor.arc, state, rows, revision, expiry, budget, unix_ms};
+  const CommandScope scope{keyspace, as_of.limits, as_of.descriptor.slot_range,
+                           state,    rows,         revision,
+                           expiry,   budget,       unix_ms};
   ShardStore store(scope, kLongestTick.count());
   absl::StatusOr<std::vector<std::string>> results = read(store);
   FLOTILLA_RETURN_IF_ERROR(store.status());

@@ -9,6 +9,7 @@
 
 #include "base/bytes.h"
 #include "base/check.h"
+#include "base/limit.h"
 #include "base/status_macros.h"
 #include "kv/apply/data_operations.h"
 #include "kv/apply/sweep.h"
@@ -27,6 +28,7 @@
 #include "kv/rows/rows.h"
 #include "kv/rows/txn_rows.h"
 #include "kv/sessions/sessions.h"
+#include "kv/typed_results.h"
 #include "raft/message_codec.h"
 
 namespace flotilla::kv {
@@ -39,7 +41,7 @@ constexpr int kSessionTimeSteps = 10;
 
 // One call of Apply ends after this many bytes of entries and of spent budget. The division of
 // entries into calls does not change their effect.
-constexpr uint64_t kMaxBytesPerApply = 8 << 20;
+FLOTILLA_LIMIT(uint64_t, kMaxBytesPerApply, 8 << 20, 1);
 
 uint64_t MillisFrom(uint64_t begin_ms, uint64_t end_ms) {
   return end_ms - std::min(begin_ms, end_ms);
@@ -342,12 +344,13 @@ ResultCode KvStateMachine::WhyUnknown(const SessionToken& session) const {
 
 bool KvStateMachine::Owns(const Command& command) const {
   if (const auto* range = std::get_if<DeleteRange>(&command.operation)) {
-    if (range->slot.has_value() && !applied_.descriptor.arc.Contains(*range->slot)) return false;
+    if (range->slot.has_value() && !applied_.descriptor.slot_range.Contains(*range->slot))
+      return false;
     return range->shard_version == 0 || range->shard_version == applied_.descriptor.version;
   }
-  if (applied_.descriptor.arc.IsWholeRing()) return true;
+  if (applied_.descriptor.slot_range.HasAllSlots()) return true;
   const std::optional<sharding::Slot> slot = SlotOf(command);
-  return slot.has_value() && applied_.descriptor.arc.Contains(*slot);
+  return slot.has_value() && applied_.descriptor.slot_range.Contains(*slot);
 }
 
 CommandScope KvStateMachine::ScopeOf(uint32_t keyspace, uint64_t& revision, Scope scope) {
@@ -356,7 +359,7 @@ CommandScope KvStateMachine::ScopeOf(uint32_t keyspace, uint64_t& revision, Scop
       .ranges = ranges_.empty() ? nullptr : &ranges_,
       .time_ms = static_cast<uint64_t>(applied_.session_time / std::chrono::milliseconds(1)),
       .command = revision};
-  return {keyspace,         applied_.limits, applied_.descriptor.arc,
+  return {keyspace,         applied_.limits, applied_.descriptor.slot_range,
           scope.engine,     scope.rows,      revision,
           applied_.expiry,  budget_,         UnixMillis(stamp_),
           cluster_version_, recording,       applied_.txns.HasLocks() ? &locks_ : nullptr,
@@ -403,7 +406,7 @@ CommandResult KvStateMachine::Run(const CloseSession&, const Context& context) {
 
 CommandResult KvStateMachine::Run(const DigestPage& page, const Context&) {
   page_to_digest_ = page;
-  return {.version = applied_.index.value()};
+  return DigestPageResult{applied_.index}.ToResult();
 }
 
 CommandResult KvStateMachine::Run(const RaiseLimits& raise, const Context& context) {
@@ -413,6 +416,9 @@ CommandResult KvStateMachine::Run(const RaiseLimits& raise, const Context& conte
 }
 
 absl::StatusOr<CommandResult> KvStateMachine::Run(const Reap& reap, const Context& context) {
+  // The child is made of this entry's rows, but its locks no longer count here.
+  if (applied_.StandsAtSplit() && cluster_version_ >= kVersionWithReapingPastLocks)
+    return CommandResult{};
   if (budget_.IsSpent()) return CommandResult{.code = ResultCode::kEntryFull};
   const CommandScope scope = ScopeOf(0, applied_.revision, context.scope);
   FLOTILLA_RETURN_IF_ERROR(ReapRows(scope, reap.rows));
@@ -440,11 +446,13 @@ absl::StatusOr<CommandResult> KvStateMachine::Run(const RestorePage& page, const
 }
 
 CommandResult KvStateMachine::Run(const KeepHistory& keep, const Context& context) {
-  const sharding::Arc& arc = applied_.descriptor.arc;
-  if (!arc.Contains(keep.slot)) return {.code = ResultCode::kWrongShard};
+  const sharding::SlotRange& slot_range = applied_.descriptor.slot_range;
+  if (!slot_range.Contains(keep.slot)) return {.code = ResultCode::kWrongShard};
   if (applied_.restore.running) return {.code = ResultCode::kShardChanging};
   ranges_.Keep(ScopeOf(0, applied_.revision, context.scope), {keep.from, keep.to});
-  return {.version = applied_.revision, .arc = arc};
+  return KeepHistoryResult{applied_.revision, slot_range,
+                           locks_.HasRecordedIntent(keep.from, keep.to)}
+      .ToResult();
 }
 
 absl::StatusOr<CommandResult> KvStateMachine::Run(const TrimHistory& trim, const Context& context) {
@@ -455,13 +463,13 @@ absl::StatusOr<CommandResult> KvStateMachine::Run(const TrimHistory& trim, const
   ranges_.Save(scope, trim, std::move(trimmed));
   FLOTILLA_ASSIGN_OR_RETURN(const bool has_trimmed_saved, ranges_.TrimSaved(scope, trim));
   const bool has_dropped_all = ranges_.Lapse(scope, trim);
-  return CommandResult{.conditions_held = has_trimmed_all && has_trimmed_saved && has_dropped_all};
+  return TrimHistoryResult{has_trimmed_all && has_trimmed_saved && has_dropped_all}.ToResult();
 }
 
 // The replica makes the child out of the state that this entry leaves behind.
 CommandResult KvStateMachine::Run(const SplitShard& split, const Context& context) {
   sharding::ShardDescriptor& own = applied_.descriptor;
-  if (split.shard_version != own.version || !own.arc.IsCutBy(split.at)) {
+  if (split.shard_version != own.version || !own.slot_range.IsCutBy(split.at)) {
     return CommandResult{.code = ResultCode::kWrongShard};
   }
   const auto is_child = [&](const ShardOrigin& origin) { return origin.parent == split.child; };
@@ -471,14 +479,15 @@ CommandResult KvStateMachine::Run(const SplitShard& split, const Context& contex
   }
   if (applied_.configuration.IsJoint()) return CommandResult{.code = ResultCode::kShardChanging};
   ++own.version;
-  applied_.last_split = {
-      .index = applied_.index,
-      .child = {.shard = split.child, .arc = {split.at, own.arc.last}, .version = own.version}};
-  own.arc.last.value = split.at.value - 1;
+  applied_.last_split = {.index = applied_.index,
+                         .child = {.shard = split.child,
+                                   .slot_range = {split.at, own.slot_range.last},
+                                   .version = own.version}};
+  own.slot_range.last.value = split.at.value - 1;
   applied_.sweep_from = AllDataRowsBegin();
   applied_.owned_bytes_max = 0;
   context.scope.rows.Put(ShardRowKey(), EncodeShardRow(applied_));
-  return CommandResult{.version = own.version};
+  return SplitResult{own.version}.ToResult();
 }
 
 CommandResult KvStateMachine::Run(const CallOffSplit& call_off, const Context& context) {
@@ -486,7 +495,7 @@ CommandResult KvStateMachine::Run(const CallOffSplit& call_off, const Context& c
   if (call_off.shard_version != version) return CommandResult{.code = ResultCode::kWrongShard};
   ++version;
   context.scope.rows.Put(ShardRowKey(), EncodeShardRow(applied_));
-  return CommandResult{.version = version};
+  return SplitResult{version}.ToResult();
 }
 
 absl::StatusOr<CommandResult> KvStateMachine::Run(const SweepShard& sweep, const Context& context) {
@@ -495,7 +504,7 @@ absl::StatusOr<CommandResult> KvStateMachine::Run(const SweepShard& sweep, const
 }
 
 CommandResult KvStateMachine::Run(const DropView& drop, const Context&) {
-  if (!applied_.descriptor.arc.Contains(drop.slot)) return {.code = ResultCode::kWrongShard};
+  if (!applied_.descriptor.slot_range.Contains(drop.slot)) return {.code = ResultCode::kWrongShard};
   views_to_drop_.push_back(drop.view);
   return {};
 }

@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/limit.h"
 #include "base/status_macros.h"
 #include "kv/rows/key_rows.h"
 #include "kv/rows/leases.h"
@@ -18,7 +19,7 @@ namespace {
 
 // One sweep ends after this many bytes, so that it cannot hold up the shard for long. The number is
 // part of the log's meaning.
-constexpr uint64_t kMaxBytesPerSweep = 1 << 20;
+FLOTILLA_LIMIT(uint64_t, kMaxBytesPerSweep, 1 << 20, 64);
 
 }  // namespace
 
@@ -42,8 +43,8 @@ absl::StatusOr<CommandResult> Sweep(const SweepShard& sweep, const CommandScope&
     bytes_read += bytes;
     if (IsLeaseRowKey(row_key)) {
       const LeaseId id = DecodeLeaseRowKey(row_key);
-      if (!applied.descriptor.arc.Contains(id.slot)) unowned_leases.push_back(id);
-    } else if (applied.descriptor.arc.Contains(sharding::SlotOf(UserKey(row_key)))) {
+      if (!applied.descriptor.slot_range.Contains(id.slot)) unowned_leases.push_back(id);
+    } else if (applied.descriptor.slot_range.Contains(sharding::SlotOf(UserKey(row_key)))) {
       if (applied.owned_bytes_max) *applied.owned_bytes_max += bytes + BytesOfFields(value);
     } else {
       unowned.emplace_back(row_key);

@@ -11,6 +11,7 @@
 #include <utility>
 #include <variant>
 
+#include "base/check.h"
 #include "base/status_macros.h"
 #include "kv/apply/data_operations.h"
 #include "kv/apply/intents.h"
@@ -20,6 +21,7 @@
 #include "kv/rows/leases.h"
 #include "kv/rows/lock_checks.h"
 #include "kv/rows/rows.h"
+#include "kv/typed_results.h"
 
 namespace flotilla::kv {
 
@@ -31,7 +33,7 @@ constexpr uint64_t kMaxBytesPerPart = 64 << 20;
 // Runs the stages of one transaction in one shard. A stage that sets `refusal` ends it.
 class PartRunner {
  public:
-  PartRunner(const TxnBody& body, const sharding::Arc& slots, const CommandScope& scope)
+  PartRunner(const TxnBody& body, const sharding::SlotRange& slots, const CommandScope& scope)
       : body_(body), slots_(slots), scope_(scope) {}
 
   absl::StatusOr<CommandResult> CommitAtOnce() {
@@ -61,6 +63,10 @@ class PartRunner {
     const NestedScope trial(unrecorded);
     FLOTILLA_ASSIGN_OR_RETURN(CommandResult result, RunOperations(trial));
     if (refusal_.has_value()) return PreparedPart{*std::move(refusal_)};
+    FLOTILLA_CHECK(result.code == ResultCode::kOk || intents_.empty());
+    // The coordinator commits only if some shard reports bytes.
+    FLOTILLA_CHECK_EQ(intents_.empty(), intent_bytes_ == 0);
+    FLOTILLA_CHECK_EQ(part_.ranges.size(), body_.ranges.size());
     scope_.revision = trial.scope().revision;
     if (prepares_removals) NoteVersionsOfDeletions(result);
     // A failed operation keeps shared locks, because it counts only if all conditions hold
@@ -68,9 +74,13 @@ class PartRunner {
     result.votes = {{.code = std::exchange(result.code, ResultCode::kPrepared),
                      .counts = std::move(counts_),
                      .intent_bytes = intent_bytes_}};
-    result.arc = slots_;
+    result.slot_range = slots_;
     for (const Intent& intent : intents_) {
-      std::ranges::lower_bound(part_.keys, intent.key, {}, &KeyLock::key)->has_intent = true;
+      const auto lock = std::ranges::lower_bound(part_.keys, intent.key, {}, &KeyLock::key);
+      FLOTILLA_CHECK_MSG(lock != part_.keys.end() && lock->key == intent.key,
+                         "an intent has no lock");
+      FLOTILLA_CHECK(slots_.Contains(lock->slot) && !lock->has_intent);
+      lock->has_intent = true;
     }
     constexpr uint64_t kBytesPerLock = 64;  // in memory, without its key
     part_.bytes = intent_bytes_;
@@ -231,7 +241,7 @@ class PartRunner {
   }
 
   const TxnBody& body_;
-  const sharding::Arc slots_;
+  const sharding::SlotRange slots_;
   const CommandScope& scope_;
   const uint64_t spent_max_ = scope_.budget.spent() + kMaxBytesPerPart;
   size_t rows_counted_ = 0;
@@ -247,10 +257,10 @@ class PartRunner {
 }  // namespace
 
 absl::StatusOr<CommandResult> CommitAtOnce(const TxnBody& body, const CommandScope& scope) {
-  return PartRunner(body, scope.arc, scope).CommitAtOnce();
+  return PartRunner(body, scope.slot_range, scope).CommitAtOnce();
 }
 
-absl::StatusOr<PreparedPart> PreparePart(const TxnBody& body, const sharding::Arc& slots,
+absl::StatusOr<PreparedPart> PreparePart(const TxnBody& body, const sharding::SlotRange& slots,
                                          const CommandScope& scope) {
   return PartRunner(body, slots, scope).Prepare();
 }

@@ -25,7 +25,7 @@ struct PreparedPart {
   std::vector<Intent> intents{};
 };
 // Changes no row. The versions of the intents advance the revision.
-absl::StatusOr<PreparedPart> PreparePart(const TxnBody& body, const sharding::Arc& slots,
+absl::StatusOr<PreparedPart> PreparePart(const TxnBody& body, const sharding::SlotRange& slots,
                                          const CommandScope& scope);
 
 }  // namespace flotilla::kv

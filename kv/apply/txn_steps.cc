@@ -13,6 +13,7 @@
 #include "kv/lock_table.h"
 #include "kv/rows/change_log.h"
 #include "kv/rows/kept_ranges.h"
+#include "kv/typed_results.h"
 
 namespace flotilla::kv {
 
@@ -39,18 +40,22 @@ absl::StatusOr<CommandResult> TxnSteps::Begin(const BeginTxn& begin, const Write
     return Refusal(ResultCode::kShardChanging);
   }
   EndReservation(begin.body, scope.rows);
-  std::vector<sharding::Arc> slots = begin.body.Slots();
+  std::vector<sharding::SlotRange> slots = begin.body.Slots();
+  FLOTILLA_CHECK(!slots.empty() && scope.slot_range.Contains(slots.front().first));
   const sharding::Slot home = slots.front().first;
-  if (scope.arc.Contains(slots.back().last)) return CommitAtOnce(begin.body, scope);
+  if (scope.slot_range.Contains(slots.back().last)) return CommitAtOnce(begin.body, scope);
   if (applied_.StandsAtSplit()) return Refusal(ResultCode::kShardChanging);
   if (applied_.txns.records.size() >= kMaxRecords &&
       !HasRoomAmong(applied_.txns.records, scope.user, {kMaxRecords, Usage::kUnlimited})) {
     return Refusal(ResultCode::kTooManyLocks);
   }
-  const sharding::Arc own{home, scope.arc.last};
+  const sharding::SlotRange own{home, scope.slot_range.last};
   FLOTILLA_ASSIGN_OR_RETURN(CommandResult result, Prepare({.home = home}, begin.body, own, scope));
   if (result.code != ResultCode::kPrepared) return result;
-  TxnRecord record{.id = result.votes.front().id, .slots = std::move(slots)};
+  TxnRecord record{.id = VoteOf(result).id, .slots = std::move(slots)};
+  const auto& records = applied_.txns.records;
+  FLOTILLA_CHECK_MSG(records.empty() || records.back()->id.number < record.id.number,
+                     "the number of a transaction is used again");
   record.user = scope.user;
   if (identity.session.has_value()) {
     record.session_token = EncodeSessionToken(*identity.session);
@@ -67,7 +72,8 @@ absl::StatusOr<CommandResult> TxnSteps::Run(const PrepareTxn& prepare, const Com
     return Refusal(ResultCode::kShardChanging);
   }
   EndReservation(prepare.body, scope.rows);
-  const sharding::Arc own{prepare.slots.first, std::min(prepare.slots.last, scope.arc.last)};
+  const sharding::SlotRange own{prepare.slots.first,
+                                std::min(prepare.slots.last, scope.slot_range.last)};
   return Prepare(prepare.id, prepare.body, own, scope);
 }
 
@@ -77,8 +83,10 @@ void TxnSteps::EndReservation(const TxnBody& body, PendingRows& rows) {
 }
 
 absl::StatusOr<CommandResult> TxnSteps::Prepare(TxnId id, const TxnBody& body,
-                                                const sharding::Arc& slots,
+                                                const sharding::SlotRange& slots,
                                                 const CommandScope& scope) {
+  FLOTILLA_CHECK(scope.slot_range.Contains(slots.first) && slots.last <= scope.slot_range.last);
+  FLOTILLA_CHECK(!applied_.StandsAtSplit());
   if (!HasRoomAmong(applied_.txns.parts, scope.user, {kMaxParts, kMaxBytes})) {
     return Refusal(ResultCode::kTooManyLocks);
   }
@@ -98,30 +106,25 @@ absl::StatusOr<CommandResult> TxnSteps::Prepare(TxnId id, const TxnBody& body,
 
 absl::StatusOr<CommandResult> TxnSteps::Run(const DecideTxn& decide, const CommandScope& scope) {
   const std::shared_ptr<const TxnRecord> found = applied_.txns.FindRecord(decide.id);
-  CommandResult result{.arc = scope.arc};
-  if (found == nullptr) {
-    result.code = ResultCode::kNotFound;
-    return result;
-  }
-  if (found->is_committed()) {
-    result.votes = {{.id = decide.id, .position = found->decision}};
-    return result;
-  }
+  if (found == nullptr)
+    return CommandResult{.code = ResultCode::kNotFound, .slot_range = scope.slot_range};
+  DecideTxnResult result{.commit = found->decision, .finished_slots = scope.slot_range};
+  if (found->is_committed()) return result.ToResult(decide.id);
   if (!decide.answer.empty()) {
-    FLOTILLA_ASSIGN_OR_RETURN(result.conditions_held, StoreAnswer(*found, decide.answer, scope));
+    FLOTILLA_ASSIGN_OR_RETURN(result.is_answer_accepted, StoreAnswer(*found, decide.answer, scope));
   }
-  if (!result.conditions_held || decide.prepares.empty()) {
+  if (!result.is_answer_accepted || decide.prepares.empty()) {
     FLOTILLA_RETURN_IF_ERROR(Settle(decide.id, LogPosition(), scope));
     rows_.RemoveRecord(decide.id, scope.rows);
-    return result;
+    return result.ToResult(decide.id);
   }
   TxnRecord record = *found;
   record.decision = Here();
   record.prepares = decide.prepares;
   FLOTILLA_RETURN_IF_ERROR(Settle(decide.id, record.PrepareOf(decide.id.home), scope));
   rows_.PutRecord(std::move(record), scope.rows);
-  result.votes = {{.id = decide.id, .position = Here()}};
-  return result;
+  result.commit = Here();
+  return result.ToResult(decide.id);
 }
 
 absl::StatusOr<bool> TxnSteps::StoreAnswer(const TxnRecord& record, const std::string& answer,
@@ -144,7 +147,7 @@ absl::StatusOr<bool> TxnSteps::StoreAnswer(const TxnRecord& record, const std::s
 
 absl::StatusOr<CommandResult> TxnSteps::Run(const FinishTxn& finish, const CommandScope& scope) {
   FLOTILLA_RETURN_IF_ERROR(Settle(finish.id, finish.prepare, scope));
-  return CommandResult{.arc = scope.arc, .votes = {{.id = finish.id, .position = Here()}}};
+  return FinishTxnResult{finish.id, Here(), scope.slot_range}.ToResult();
 }
 
 absl::StatusOr<CommandResult> TxnSteps::Run(const RecordIntents& record,
@@ -164,6 +167,7 @@ absl::Status TxnSteps::Settle(const TxnId& id, const LogPosition& prepare,
                               const CommandScope& scope) {
   const std::shared_ptr<const TxnPart> part = applied_.txns.FindPart(id);
   if (part == nullptr) return absl::OkStatus();
+  FLOTILLA_CHECK_MSG(!part->prepared.position.is_none(), "an abort would apply the intents");
   if (part->prepared.position == prepare) FLOTILLA_RETURN_IF_ERROR(ApplyIntents(*part, scope));
   const Change::Outcome outcome =
       prepare == part->prepared.position ? Change::Outcome::kCommitted : Change::Outcome::kAborted;
@@ -172,13 +176,14 @@ absl::Status TxnSteps::Settle(const TxnId& id, const LogPosition& prepare,
     FLOTILLA_RETURN_IF_ERROR(ranges->SetOutcomeOfSaved(scope, *part, outcome));
   }
   rows_.RemovePart(*part, scope.rows);
+  FLOTILLA_DCHECK(applied_.txns.FindPart(id) == nullptr);
   return absl::OkStatus();
 }
 
 CommandResult TxnSteps::Run(const ForgetTxns& forget, const CommandScope& scope) {
   for (const TxnId& id : forget.ids) {
     const std::shared_ptr<const TxnRecord> record = applied_.txns.FindRecord(id);
-    if (record != nullptr && (record->is_committed() || !scope.arc.Contains(id.home))) {
+    if (record != nullptr && (record->is_committed() || !scope.slot_range.Contains(id.home))) {
       rows_.RemoveRecord(id, scope.rows);
     }
   }
@@ -197,7 +202,7 @@ CommandResult TxnSteps::Run(const HoldRanges& hold, const CommandScope& scope) {
                  .clock_ms = applied_.expiry.clock_ms,
                  .ranges = hold.ranges},
                 scope.rows);
-  return {.version = applied_.index.value(), .arc = scope.arc};
+  return HoldRangesResult{applied_.index.value(), scope.slot_range}.ToResult();
 }
 
 CommandResult TxnSteps::Run(const ReleaseHold& release, const CommandScope&) {
@@ -207,13 +212,14 @@ CommandResult TxnSteps::Run(const ReleaseHold& release, const CommandScope&) {
   const bool has_lasted = hold->shard_version == applied_.descriptor.version &&
                           LockTable(applied_).FindOlderThan(*hold) == kNoLockHolder;
   if (has_lasted && !release.views.empty()) {
+    FLOTILLA_CHECK_MSG(view_to_pin_ == nullptr, "one entry releases two holds");
     ViewToPin view{.views = release.views, .as_of = applied_};
     view.as_of.txns = {};
     // Nobody has seen the keys expire whose deadlines have passed under the hold.
     view.as_of.expiry.clock_ms = hold->clock_ms;
     view_to_pin_ = std::make_shared<const ViewToPin>(std::move(view));
   }
-  return {.conditions_held = has_lasted};
+  return ReleaseHoldResult{has_lasted}.ToResult();
 }
 
 std::shared_ptr<const ViewToPin> TxnSteps::EndEntry(PendingRows& rows) {

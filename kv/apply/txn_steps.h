@@ -1,5 +1,5 @@
 // Applies the steps of transactions across shards and of snapshot reads. Their definitions say what
-// each does (kv/commands/txn_operations.h, snapshot_operations.h). The state machine owns this
+// each does (kv/commands/txn_operations.h, snapshot_read_operations.h). The state machine owns this
 // object. An error means a damaged engine.
 #ifndef FLOTILLA_KV_APPLY_TXN_STEPS_H_
 #define FLOTILLA_KV_APPLY_TXN_STEPS_H_
@@ -12,6 +12,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "base/limit.h"
 #include "kv/applied_state.h"
 #include "kv/command.h"
 #include "kv/result.h"
@@ -31,9 +32,9 @@ concept TxnStep =
 class TxnSteps {
  public:
   // What a shard may hold. The numbers are part of the log's meaning.
-  static constexpr size_t kMaxParts = 1024;
-  static constexpr size_t kMaxRecords = 4096;
-  static constexpr uint64_t kMaxBytes = 16 << 20;
+  FLOTILLA_LIMIT(size_t, kMaxParts, 1024, 4);
+  FLOTILLA_LIMIT(size_t, kMaxRecords, 4096, 4);
+  FLOTILLA_LIMIT(uint64_t, kMaxBytes, 16 << 20, 4 << 10);
 
   TxnSteps(AppliedState& applied, Sessions& sessions)
       : applied_(applied), sessions_(sessions), rows_(applied.txns) {}
@@ -46,7 +47,7 @@ class TxnSteps {
   template <TxnStep T>
   absl::StatusOr<CommandResult> Apply(const T& step, const CommandScope& scope, uint32_t position) {
     if constexpr (AddressesSlot<T>) {
-      if (!scope.arc.Contains(step.AddressedSlot())) return Refusal(ResultCode::kWrongShard);
+      if (!scope.slot_range.Contains(step.AddressedSlot())) return Refusal(ResultCode::kWrongShard);
     }
     // The child is copied at the end of this entry, and must get what the split has left it.
     if (applied_.StandsAtSplit()) return Refusal(ResultCode::kShardChanging);
@@ -73,7 +74,8 @@ class TxnSteps {
   // others waiting.
   void EndReservation(const TxnBody& body, PendingRows& rows);
   // Prepares the body's keys in `slots`. An id without a number gets that of the new part.
-  absl::StatusOr<CommandResult> Prepare(TxnId id, const TxnBody& body, const sharding::Arc& slots,
+  absl::StatusOr<CommandResult> Prepare(TxnId id, const TxnBody& body,
+                                        const sharding::SlotRange& slots,
                                         const CommandScope& scope);
   // Unlocks the transaction's part, and applies its intents if they come from `prepare`.
   absl::Status Settle(const TxnId& id, const LogPosition& prepare, const CommandScope& scope);

@@ -17,14 +17,6 @@ enum class Relation : uint8_t {
   kGreaterOrEqual = 6,
 };
 
-template <typename T>
-bool Relates(const T& left, Relation relation, const T& right) {
-  const Relation order = left < right    ? Relation::kLess
-                         : left == right ? Relation::kEqual
-                                         : Relation::kGreater;
-  return (static_cast<uint8_t>(relation) & static_cast<uint8_t>(order)) != 0;
-}
-
 struct Condition {
   enum class Kind : uint8_t {
     kAbsent = 1,

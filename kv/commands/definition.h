@@ -12,12 +12,15 @@
 #include <cstddef>
 #include <cstdint>
 #include <iterator>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <variant>
 
 #include "absl/functional/function_ref.h"
+#include "base/field_codec.h"
 #include "kv/commands/validator.h"
+#include "sharding/slot.h"
 
 namespace flotilla::kv {
 
@@ -36,6 +39,26 @@ enum class Role : uint8_t {
   kInternal,     // is proposed by a node or an administrator, outside any session
 };
 
+// The queue at the leader that decides when a command is proposed.
+enum class LeaderQueue : uint8_t {
+  kNone,          // it goes into the next entry
+  kTransactions,  // node/txn/transactions.h
+  kLeaseLocks,    // node/requests/lease_lock_queues.h
+};
+
+// How nodes treat an operation on its way to the state machine.
+struct Handling {
+  LeaderQueue queue = LeaderQueue::kNone;
+  // An overloaded node still admits it, because a refusal would end leases or keep locks.
+  bool passes_overload = false;
+  // A follower may delay it to apply a larger batch.
+  bool may_be_applied_late = false;
+  // It counts against its user's separate rate limit for keeping and ending leases.
+  bool maintains_lease = false;
+  // It creates state that is limited by user, so the node adds Command::user.
+  bool names_user = false;
+};
+
 // A write that tests the stored value or returns it also reads the key. Append and Delete, which
 // reveal only a length or whether the key existed, count as plain writes.
 enum class Access : uint8_t { kRead, kWrite, kReadWrite };
@@ -45,10 +68,13 @@ struct KeyUse {
   Access access;
   const std::string& key;
   const std::string* range_end = nullptr;
+
+  // Returns nullopt for a range whose keys may have different slots.
+  std::optional<sharding::Slot> Slot() const {
+    return range_end == nullptr ? sharding::SlotOf(key) : sharding::SlotOfRange(key, *range_end);
+  }
 };
 using KeyVisitor = absl::FunctionRef<void(const KeyUse&)>;
-
-class FieldWriter;
 
 template <typename T>
 concept Definition = requires(const T& self, FieldWriter& codec, Validator& check) {
@@ -75,7 +101,8 @@ concept DataOperation =
     };
 
 template <typename T>
-concept OperationDefinition = DataOperation<T> || (Definition<T> && T::kRole != Role::kData);
+concept OperationDefinition = (DataOperation<T> || (Definition<T> && T::kRole != Role::kData)) &&
+                              std::same_as<decltype(T::kHandling), const Handling>;
 
 template <typename T>
 concept ReadDefinition = Definition<T> && ListsKeys<T> && requires(const T& self) {
@@ -106,15 +133,6 @@ template <ReadDefinition... Ts>
 using ReadVariant = std::variant<Ts...>;
 
 template <Definition T>
-Tag TagOf(const T& self) {
-  if constexpr (std::size(T::kTags) == 1) {
-    return T::kTags[0];
-  } else {
-    return self.tag();
-  }
-}
-
-template <Definition T>
 uint32_t VersionOf(const T& self) {
   if constexpr (HasVersionedContents<T>) {
     return std::max(TagOf(self).since, self.VersionNeeded());
@@ -139,6 +157,7 @@ class TagTable<std::variant<Ts...>> {
   constexpr TagTable() { (Add<Ts>(), ...); }
 
   constexpr Versions operator[](uint8_t number) const { return versions_[number]; }
+  constexpr Handling HandlingOf(uint8_t number) const { return handlings_[number]; }
   constexpr uint32_t newest_version() const { return newest_version_; }
   // Tag 0 is reserved, because a decoder returns 0 past the end of its input.
   constexpr bool has_duplicates() const { return has_duplicates_; }
@@ -166,11 +185,13 @@ class TagTable<std::variant<Ts...>> {
       if constexpr (HasVersionedContents<T>) {
         versions.newest = std::max(versions.newest, T::kNewestVersion);
       }
+      if constexpr (OperationDefinition<T>) handlings_[tag.number] = T::kHandling;
       newest_version_ = std::max(newest_version_, versions.newest);
     }
   }
 
   std::array<Versions, 256> versions_{};
+  std::array<Handling, 256> handlings_{};
   uint32_t newest_version_ = 0;
   bool has_duplicates_ = false;
 };

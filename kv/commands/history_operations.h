@@ -15,8 +15,7 @@
 
 namespace flotilla::kv {
 
-// Has the owner of `slot` record the changes of [from, to), or keeps that range from lapsing. The
-// result has the shard's arc, and as its version a revision after which every change is recorded.
+// Has the owner of `slot` record the changes of [from, to), or keeps that range from lapsing.
 struct KeepHistory {
   std::string from;
   std::string to;  // empty: no end
@@ -24,6 +23,7 @@ struct KeepHistory {
 
   static constexpr std::string_view kName = "keep_history";
   static constexpr Role kRole = Role::kInternal;
+  static constexpr Handling kHandling{};
   static constexpr Tag kTags[] = {{.number = 34, .since = 3}};
   static void Fields(auto& self, auto& codec) { codec(self.from, self.to, self.slot); }
   sharding::Slot AddressedSlot() const { return slot; }
@@ -33,7 +33,7 @@ struct KeepHistory {
 };
 
 // Deletes a page of the changes beyond either limit, and of the ranges that were not renewed for
-// `keep_ms`. The result's `conditions_held` says that nothing more is due.
+// `keep_ms`.
 struct TrimHistory {
   uint64_t keep_ms = 0;
   uint64_t keep_bytes = 0;
@@ -41,13 +41,14 @@ struct TrimHistory {
 
   static constexpr std::string_view kName = "trim_history";
   static constexpr Role kRole = Role::kInternal;
+  static constexpr Handling kHandling{};
   static constexpr Tag kTags[] = {{.number = 35, .since = 3}};
   static void Fields(auto& self, auto& codec) { codec(self.keep_ms, self.keep_bytes, self.rows); }
   void Validate(Validator&) const {}
 };
 
 // Reads a page of the changes that follow the revision `after`. The owner of the first of `slots`
-// answers, and ReadResult::arc tells which of the others the page covers.
+// answers, and ReadResult::slot_range tells which of the others the page covers.
 //
 // A transaction across shards is acknowledged before all shards have applied it. So the result's
 // rows name the keys that open transactions may yet change, oldest first. Each row is a range
@@ -58,7 +59,7 @@ struct ReadChanges {
 
   std::string from;
   std::string to;  // empty: no end
-  sharding::Arc slots;
+  sharding::SlotRange slots;
   uint64_t after = 0;
   uint64_t max_bytes = 256 << 10;
   // The read serves many watches. It ignores [from, to), returns whatever was recorded, and reports

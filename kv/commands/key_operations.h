@@ -23,6 +23,7 @@ struct Put {
 
   static constexpr std::string_view kName = "put";
   static constexpr Role kRole = Role::kData;
+  static constexpr Handling kHandling{.may_be_applied_late = true};
   static constexpr Tag kPlain{.number = 1, .since = 1};
   static constexpr Tag kExpiring{.number = 16, .since = 2};
   static constexpr Tag kTags[] = {kPlain, kExpiring};
@@ -44,6 +45,7 @@ struct Delete {
 
   static constexpr std::string_view kName = "delete";
   static constexpr Role kRole = Role::kData;
+  static constexpr Handling kHandling{};
   static constexpr Tag kTags[] = {{.number = 2, .since = 1}};
   static void Fields(auto& self, auto& codec) { codec(self.key); }
   void ListKeys(KeyVisitor use) const { use({Access::kWrite, key}); }
@@ -58,6 +60,7 @@ struct CompareAndSwap {
 
   static constexpr std::string_view kName = "compare_and_swap";
   static constexpr Role kRole = Role::kData;
+  static constexpr Handling kHandling{};
   static constexpr Tag kPlain{.number = 3, .since = 1};
   static constexpr Tag kExpiring{.number = 17, .since = 2};
   static constexpr Tag kTags[] = {kPlain, kExpiring};
@@ -82,6 +85,7 @@ struct CompareAndDelete {
 
   static constexpr std::string_view kName = "compare_and_delete";
   static constexpr Role kRole = Role::kData;
+  static constexpr Handling kHandling{};
   static constexpr Tag kTags[] = {{.number = 22, .since = 3}};
   static void Fields(auto& self, auto& codec) { codec(self.condition); }
   void ListKeys(KeyVisitor use) const { use({Access::kReadWrite, condition.key}); }
@@ -97,6 +101,7 @@ struct Expire {
 
   static constexpr std::string_view kName = "expire";
   static constexpr Role kRole = Role::kData;
+  static constexpr Handling kHandling{};
   static constexpr Tag kTags[] = {{.number = 23, .since = 3}};
   static void Fields(auto& self, auto& codec) { codec(self.key, self.ttl_ms); }
   void ListKeys(KeyVisitor use) const { use({Access::kWrite, key}); }
@@ -112,6 +117,7 @@ struct SetValue {
 
   static constexpr std::string_view kName = "set_value";
   static constexpr Role kRole = Role::kData;
+  static constexpr Handling kHandling{};
   static constexpr Tag kTags[] = {{.number = 24, .since = 3}};
   static void Fields(auto& self, auto& codec) { codec(self.key, self.value); }
   void ListKeys(KeyVisitor use) const { use({Access::kWrite, key}); }
@@ -126,6 +132,7 @@ struct ReadKey {
 
   static constexpr std::string_view kName = "read_key";
   static constexpr Role kRole = Role::kData;
+  static constexpr Handling kHandling{};
   static constexpr Tag kTags[] = {{.number = 25, .since = 3}};
   static void Fields(auto& self, auto& codec) { codec(self.key); }
   void ListKeys(KeyVisitor use) const { use({Access::kRead, key}); }
@@ -140,6 +147,7 @@ struct Increment {
 
   static constexpr std::string_view kName = "increment";
   static constexpr Role kRole = Role::kData;
+  static constexpr Handling kHandling{};
   static constexpr Tag kTags[] = {{.number = 4, .since = 1}};
   static void Fields(auto& self, auto& codec) { codec(self.key, self.delta); }
   void ListKeys(KeyVisitor use) const { use({Access::kReadWrite, key}); }
@@ -154,6 +162,7 @@ struct Append {
 
   static constexpr std::string_view kName = "append";
   static constexpr Role kRole = Role::kData;
+  static constexpr Handling kHandling{};
   static constexpr Tag kTags[] = {{.number = 5, .since = 1}};
   static void Fields(auto& self, auto& codec) { codec(self.key, self.value); }
   void ListKeys(KeyVisitor use) const { use({Access::kWrite, key}); }
@@ -171,11 +180,12 @@ struct DeleteRange {
   // shard answers kWrongShard, or the caller would believe that a neighbour's keys are gone.
   uint64_t shard_version = 0;
   // Addresses the command to the owner of this slot; any other shard answers kWrongShard. The
-  // result's arc tells which slots the page has covered.
+  // result's slot range tells which slots the page has covered.
   std::optional<sharding::Slot> slot;
 
   static constexpr std::string_view kName = "delete_range";
   static constexpr Role kRole = Role::kData;
+  static constexpr Handling kHandling{};
   static constexpr Tag kPlain{.number = 6, .since = 1};
   static constexpr Tag kWithSlot{.number = 26, .since = 3};
   static constexpr Tag kTags[] = {kPlain, kWithSlot};
@@ -207,6 +217,7 @@ struct Batch {
 
   static constexpr std::string_view kName = "batch";
   static constexpr Role kRole = Role::kData;
+  static constexpr Handling kHandling{};
   static constexpr Tag kTags[] = {{.number = 7, .since = 1}};
   static constexpr uint32_t kNewestVersion = TagTable<SimpleOperation>().newest_version();
   uint32_t VersionNeeded() const;
@@ -224,6 +235,7 @@ struct Txn {
 
   static constexpr std::string_view kName = "txn";
   static constexpr Role kRole = Role::kData;
+  static constexpr Handling kHandling{};
   static constexpr Tag kTags[] = {{.number = 8, .since = 1}};
   static constexpr uint32_t kNewestVersion = Batch::kNewestVersion;
   uint32_t VersionNeeded() const;

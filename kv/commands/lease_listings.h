@@ -8,6 +8,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/limit.h"
 #include "kv/commands/definition.h"
 #include "kv/commands/lease_operations.h"
 #include "kv/commands/validator.h"
@@ -15,14 +16,14 @@
 
 namespace flotilla::kv {
 
-// The owner of the first of `slots` answers, and ReadResult::arc tells which of the others the page
-// covers. The value of each of the result's rows has the fields of one item.
+// The owner of the first of `slots` answers, and ReadResult::slot_range tells which of the others
+// the page covers. The value of each of the result's rows has the fields of one item.
 struct ListingPage {
-  sharding::Arc slots;
+  sharding::SlotRange slots;
   std::string from{};  // the `resume_key` of the page before
 
   // A page ends once it has this many bytes.
-  static constexpr size_t kMaxBytes = 256 << 10;
+  FLOTILLA_LIMIT(size_t, kMaxBytes, 256 << 10, 1);
 
   static constexpr bool kIsInternal = true;
   static void Fields(auto& self, auto& codec) { codec(self.slots, self.from); }

@@ -35,14 +35,14 @@ struct LeaseId {
   friend bool operator==(const LeaseId&, const LeaseId&) = default;
 };
 
-// Creates a lease in the slot of `key`. The result's version is the lease's number, and its arc is
-// that slot.
+// Creates a lease in the slot of `key`.
 struct GrantLease {
   std::string key;
   uint64_t ttl_ms = 0;
 
   static constexpr std::string_view kName = "grant_lease";
   static constexpr Role kRole = Role::kData;
+  static constexpr Handling kHandling{.names_user = true};
   static constexpr Tag kTags[] = {{.number = 29, .since = 3}};
   static void Fields(auto& self, auto& codec) { codec(self.key, self.ttl_ms); }
   void ListKeys(KeyVisitor use) const { use({Access::kWrite, key}); }
@@ -53,14 +53,15 @@ struct GrantLease {
   }
 };
 
-// Restarts the lease's TTL, which the result has as its version. A failed condition gives
-// kCompareFailed.
+// Restarts the lease's TTL. A failed condition gives kCompareFailed.
 struct RenewLease {
   LeaseId lease;
   std::optional<Condition> condition{};
 
   static constexpr std::string_view kName = "renew_lease";
   static constexpr Role kRole = Role::kData;
+  static constexpr Handling kHandling{
+      .passes_overload = true, .may_be_applied_late = true, .maintains_lease = true};
   // A replayed answer would promise time that was never added.
   static constexpr bool kRunsOutsideSessions = true;
   static constexpr Tag kTags[] = {{.number = 30, .since = 3}};
@@ -89,6 +90,7 @@ struct LeasePut {
 
   static constexpr std::string_view kName = "lease_put";
   static constexpr Role kRole = Role::kData;
+  static constexpr Handling kHandling{};
   static constexpr Tag kTags[] = {{.number = 31, .since = 3}};
   static void Fields(auto& self, auto& codec) {
     codec(self.lease, self.key, self.value);
@@ -113,6 +115,7 @@ struct RevokeLease {
 
   static constexpr std::string_view kName = "revoke_lease";
   static constexpr Role kRole = Role::kData;
+  static constexpr Handling kHandling{.passes_overload = true, .maintains_lease = true};
   static constexpr Tag kTags[] = {{.number = 32, .since = 3}};
   static void Fields(auto& self, auto& codec) { codec(self.lease); }
   sharding::Slot AddressedSlot() const { return lease.slot; }
@@ -123,20 +126,19 @@ struct RevokeLease {
 };
 
 // Creates the key under the lease if the key is absent. The result is kOk if the lease then holds
-// the key, and else kCompareFailed. Its version is the key's created_version, or 0 if it is absent.
-// A refusal has the row that is in the way, and as its value the user of that row's lease. In
-// `deleted`, the leader reports the microseconds for which the request was queued, and at least 1.
+// the key, and else kCompareFailed.
 struct Lock {
   LeaseId lease;
   std::string key;
   std::string value;
-  // How long the leader may keep the request waiting (node/requests/lock_queues.h).
+  // How long the leader may keep the request waiting (node/requests/lease_lock_queues.h).
   uint32_t wait_ms = 0;
   // The leader sets this while others wait ahead of the request: an absent key then stays absent.
   bool yields = false;
 
   static constexpr std::string_view kName = "lock";
   static constexpr Role kRole = Role::kData;
+  static constexpr Handling kHandling{.queue = LeaderQueue::kLeaseLocks};
   // A repeat under the same lease has the same effect, and a waiter must get a new answer.
   static constexpr bool kRunsOutsideSessions = true;
   static constexpr Tag kTags[] = {{.number = 33, .since = 3}};

@@ -5,10 +5,8 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <string>
 
 #include "base/clock.h"
-#include "base/coding.h"
 
 namespace flotilla::kv {
 
@@ -27,6 +25,10 @@ struct Limits {
   size_t max_page_rows = 1000;
   size_t max_page_bytes = 1 << 20;
 
+  static void Fields(auto& self, auto& codec) {
+    codec(self.max_key_bytes, self.max_value_bytes, self.max_command_bytes, self.max_operations,
+          self.max_delete_range, self.max_batch_get, self.max_page_rows, self.max_page_bytes);
+  }
   friend bool operator==(const Limits&, const Limits&) = default;
 };
 
@@ -40,15 +42,13 @@ struct SessionLimits {
   uint64_t max_bytes = 256 << 20;
   Duration idle_expiry = std::chrono::minutes(10);  // in session time (kv/applied_state.h)
 
+  static void Fields(auto& self, auto& codec) {
+    codec(self.max_sessions, self.max_results_per_session, self.max_bytes_per_session,
+          self.max_bytes);
+    codec.Unsigned(self.idle_expiry);
+  }
   friend bool operator==(const SessionLimits&, const SessionLimits&) = default;
 };
-
-// The encoding is a part of the shard row, of IDENTITY and of the peer protocol.
-void PutLimits(std::string& out, const Limits& limits);
-void PutSessionLimits(std::string& out, const SessionLimits& limits);
-// These fail the decoder when a number does not fit.
-Limits TakeLimits(Decoder& in);
-SessionLimits TakeSessionLimits(Decoder& in);
 
 }  // namespace flotilla::kv
 

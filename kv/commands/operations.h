@@ -16,7 +16,7 @@
 #include "kv/commands/lease_operations.h"
 #include "kv/commands/redis_call.h"
 #include "kv/commands/restore_page.h"
-#include "kv/commands/snapshot_operations.h"
+#include "kv/commands/snapshot_read_operations.h"
 #include "kv/commands/txn_operations.h"
 #include "kv/commands/validator.h"
 #include "sharding/slot.h"
@@ -33,6 +33,7 @@ struct OpenSession {
 
   static constexpr std::string_view kName = "open_session";
   static constexpr Role kRole = Role::kOpenSession;
+  static constexpr Handling kHandling{.names_user = true};
   static constexpr Tag kPlain{.number = 9, .since = 1};
   static constexpr Tag kWithKey{.number = 27, .since = 3};
   static constexpr Tag kTags[] = {kPlain, kWithKey};
@@ -51,6 +52,7 @@ struct OpenSession {
 struct CloseSession {
   static constexpr std::string_view kName = "close_session";
   static constexpr Role kRole = Role::kOnSession;
+  static constexpr Handling kHandling{};
   static constexpr Tag kTags[] = {{.number = 10, .since = 1}};
   static void Fields(auto&, auto&) {}
   void Validate(Validator&) const {}
@@ -60,6 +62,7 @@ struct CloseSession {
 struct KeepAlive {
   static constexpr std::string_view kName = "keep_session_alive";
   static constexpr Role kRole = Role::kOnSession;
+  static constexpr Handling kHandling{};
   static constexpr Tag kTags[] = {{.number = 11, .since = 1}};
   static void Fields(auto&, auto&) {}
   void Validate(Validator&) const {}
@@ -67,9 +70,9 @@ struct KeepAlive {
 
 // --- The shard's own work. ----------------------------------------------------------------------
 
-// Cuts the shard's arc in two; the slots from `at` on go to the child. Both halves contain the log
-// up to the end of this entry, and both take the next version. It fails with kShardChanging while
-// the configuration is joint, because the child inherits the configuration.
+// Cuts the shard's slot range in two; the slots from `at` on go to the child. Both halves contain
+// the log up to the end of this entry, and both take the next version. It fails with kShardChanging
+// while the configuration is joint, because the child inherits the configuration.
 struct SplitShard {
   ShardId child;
   sharding::Slot at;
@@ -77,6 +80,7 @@ struct SplitShard {
 
   static constexpr std::string_view kName = "split_shard";
   static constexpr Role kRole = Role::kInternal;
+  static constexpr Handling kHandling{};
   static constexpr Tag kTags[] = {{.number = 12, .since = 1}};
   static void Fields(auto& self, auto& codec) { codec(self.child, self.at, self.shard_version); }
   void Validate(Validator& check) const;
@@ -88,6 +92,7 @@ struct CallOffSplit {
 
   static constexpr std::string_view kName = "call_off_split";
   static constexpr Role kRole = Role::kInternal;
+  static constexpr Handling kHandling{};
   static constexpr Tag kTags[] = {{.number = 15, .since = 1}};
   static void Fields(auto& self, auto& codec) { codec(self.shard_version); }
   void Validate(Validator&) const {}
@@ -99,6 +104,7 @@ struct SweepShard {
 
   static constexpr std::string_view kName = "sweep_shard";
   static constexpr Role kRole = Role::kInternal;
+  static constexpr Handling kHandling{};
   static constexpr Tag kDefaultRows{.number = 13, .since = 1};  // only in old logs
   static constexpr Tag kWithRows{.number = 14, .since = 1};
   static constexpr Tag kTags[] = {kDefaultRows, kWithRows};
@@ -117,6 +123,7 @@ struct Reap {
 
   static constexpr std::string_view kName = "reap";
   static constexpr Role kRole = Role::kInternal;
+  static constexpr Handling kHandling{};
   static constexpr Tag kPlain{.number = 18, .since = 2};
   static constexpr Tag kSearching{.number = 28, .since = 3};
   static constexpr Tag kTags[] = {kPlain, kSearching};
@@ -129,13 +136,14 @@ struct Reap {
 };
 
 // Has every replica digest a page of its rows, as of the end of this entry (kv/rows/digest.h). It
-// changes no row. The result's version is the entry's index.
+// changes no row.
 struct DigestPage {
   std::string from;    // a row key; empty: the first row
   uint32_t bytes = 0;  // the page's approximate size
 
   static constexpr std::string_view kName = "digest_page";
   static constexpr Role kRole = Role::kInternal;
+  static constexpr Handling kHandling{};
   static constexpr Tag kTags[] = {{.number = 20, .since = 2}};
   static void Fields(auto& self, auto& codec) { codec(self.from, self.bytes); }
   void Validate(Validator& check) const {
@@ -152,6 +160,7 @@ struct RaiseLimits {
 
   static constexpr std::string_view kName = "raise_limits";
   static constexpr Role kRole = Role::kInternal;
+  static constexpr Handling kHandling{};
   static constexpr Tag kTags[] = {{.number = 44, .since = 3}};
   static void Fields(auto& self, auto& codec) {
     codec(self.max_key_bytes, self.max_value_bytes, self.max_command_bytes);

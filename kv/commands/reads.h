@@ -10,12 +10,13 @@
 #include <string_view>
 #include <vector>
 
+#include "base/limit.h"
 #include "kv/commands/definition.h"
 #include "kv/commands/history_operations.h"
 #include "kv/commands/lease_listings.h"
 #include "kv/commands/lease_operations.h"
 #include "kv/commands/redis_call.h"
-#include "kv/commands/snapshot_operations.h"
+#include "kv/commands/snapshot_read_operations.h"
 #include "kv/commands/txn_operations.h"
 #include "kv/commands/validator.h"
 #include "sharding/slot.h"
@@ -54,7 +55,7 @@ struct BatchGet {
   }
 };
 
-inline constexpr uint32_t kMaxRowsVisited = 100'000;
+FLOTILLA_LIMIT(uint32_t, kMaxRowsVisited, 100'000, 2);
 
 // Reads one page of [from, to) in key order, or from the top down with `reverse`.
 //
@@ -73,8 +74,8 @@ struct ScanPage {
   // version answers `wrong_shard`.
   uint64_t shard_version = 0;
   // Keys of other slots are left out. A shard that lacks the first slot answers `wrong_shard`, and
-  // ReadResult::arc tells which of the others it has.
-  std::optional<sharding::Arc> slots;
+  // ReadResult::slot_range tells which of the others it has.
+  std::optional<sharding::SlotRange> slots;
   // With count_only, the count is of the bytes in keys, values and fields.
   bool counts_bytes = false;
 
@@ -96,8 +97,8 @@ struct ScanPage {
 };
 
 // Reads a page from a view that an OpenSnapshot has pinned. `page.slots` must begin where one of
-// that result's arcs begins, even if the shard has split since. Any replica that has the view
-// answers, so the read needs no read index.
+// that result's slot ranges begins, even if the shard has split since. Any replica that has the
+// view answers, so the read needs no read index.
 struct ScanView {
   uint64_t view = 0;
   ScanPage page;
@@ -113,7 +114,7 @@ struct ScanView {
     codec.Flags(self.call);
     if (self.call.has_value()) codec(*self.call);
   }
-  sharding::Slot AddressedSlot() const { return page.slots.value_or(sharding::Arc()).first; }
+  sharding::Slot AddressedSlot() const { return page.slots.value_or(sharding::SlotRange()).first; }
   void ListKeys(KeyVisitor use) const { call ? call->ListKeys(use) : page.ListKeys(use); }
   size_t ByteSize() const { return page.ByteSize() + (call ? call->ByteSize() : 0); }
   void Validate(Validator& check) const { call ? call->Validate(check) : page.Validate(check); }

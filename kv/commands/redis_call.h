@@ -38,6 +38,7 @@ struct Call {
 
   static constexpr std::string_view kName = "redis_write";
   static constexpr Role kRole = Role::kData;
+  static constexpr Handling kHandling{};
   static constexpr Tag kTags[] = {{.number = 19, .since = 2}};
   static void Fields(auto& self, auto& codec) {
     codec(self.is_transaction, self.resp3, self.unix_ms, self.watched, self.commands);

@@ -1,6 +1,6 @@
 #include "kv/commands/restore_page.h"
 
-#include "kv/commands/field_codec.h"
+#include "base/field_codec.h"
 
 namespace flotilla::kv {
 

@@ -70,23 +70,24 @@ struct RestorePage {
 
   Step step = Step::kCheck;
   uint64_t id = 0;
-  sharding::Arc arc;      // a shard with other slots answers kWrongShard
-  ClusterId source;       // kBegin
-  uint8_t epoch = 0;      // kBegin
-  uint64_t revision = 0;  // kEnd: the shard's next versions and hash ids lie above it
+  sharding::SlotRange slot_range;  // a shard with other slots answers kWrongShard
+  ClusterId source;                // kBegin
+  uint8_t epoch = 0;               // kBegin
+  uint64_t revision = 0;           // kEnd: the shard's next versions and hash ids lie above it
   std::vector<Field> fields;
   std::vector<Key> keys;
   std::vector<Session> sessions;
 
   static constexpr std::string_view kName = "restore_page";
   static constexpr Role kRole = Role::kInternal;
+  static constexpr Handling kHandling{};
   static constexpr Tag kTags[] = {{.number = 21, .since = 2}};
   static void Fields(auto& self, auto& codec) {
     codec(self.step);
     codec.Require(self.step >= Step::kCheck && self.step <= Step::kCancel);
     codec.Fixed64(self.id);
-    codec(self.arc.first, self.arc.last);
-    codec.Fixed64(self.source);
+    codec(self.slot_range.first, self.slot_range.last);
+    codec(self.source);
     codec(self.epoch, self.revision, self.fields, self.keys, self.sessions);
   }
   void Validate(Validator& check) const;  // in kv/restore/, because it decodes rows

@@ -35,7 +35,7 @@ struct LogPosition {
 
 // The entry that has prepared a transaction's keys in these slots.
 struct PreparedSlots {
-  sharding::Arc slots;
+  sharding::SlotRange slots;
   LogPosition position;
 
   static void Fields(auto& self, auto& codec) { codec(self.slots, self.position); }

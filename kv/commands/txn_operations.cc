@@ -8,11 +8,9 @@ namespace flotilla::kv {
 
 namespace {
 
-sharding::Arc SlotsOfUse(const KeyUse& use) {
-  const std::optional<sharding::Slot> slot = use.range_end == nullptr
-                                                 ? sharding::SlotOf(use.key)
-                                                 : sharding::SlotOfRange(use.key, *use.range_end);
-  return slot.has_value() ? sharding::Arc{*slot, *slot} : sharding::Arc();
+sharding::SlotRange SlotsOfUse(const KeyUse& use) {
+  const std::optional<sharding::Slot> slot = use.Slot();
+  return slot.has_value() ? sharding::SlotRange{*slot, *slot} : sharding::SlotRange();
 }
 
 }  // namespace
@@ -57,13 +55,14 @@ void TxnBody::Validate(Validator& check) const {
   }
 }
 
-std::vector<sharding::Arc> TxnBody::Slots() const {
-  std::vector<sharding::Arc> arcs;
-  ListKeys([&arcs](const KeyUse& use) { arcs.push_back(SlotsOfUse(use)); });
-  if (std::ranges::any_of(arcs, &sharding::Arc::IsWholeRing)) return {sharding::Arc()};
-  std::ranges::sort(arcs, {}, &sharding::Arc::first);
-  arcs.erase(std::ranges::unique(arcs).begin(), arcs.end());
-  return arcs;
+std::vector<sharding::SlotRange> TxnBody::Slots() const {
+  std::vector<sharding::SlotRange> slot_ranges;
+  ListKeys([&slot_ranges](const KeyUse& use) { slot_ranges.push_back(SlotsOfUse(use)); });
+  if (std::ranges::any_of(slot_ranges, &sharding::SlotRange::HasAllSlots))
+    return {sharding::SlotRange()};
+  std::ranges::sort(slot_ranges, {}, &sharding::SlotRange::first);
+  slot_ranges.erase(std::ranges::unique(slot_ranges).begin(), slot_ranges.end());
+  return slot_ranges;
 }
 
 sharding::Slot TxnBody::Home() const {
@@ -75,13 +74,13 @@ sharding::Slot TxnBody::Home() const {
   return lowest.value_or(sharding::Slot());
 }
 
-void TxnBody::ListKeysIn(const sharding::Arc& slots, KeyVisitor use) const {
+void TxnBody::ListKeysIn(const sharding::SlotRange& slots, KeyVisitor use) const {
   ListKeys([&](const KeyUse& one) {
     if (one.range_end != nullptr || slots.Contains(sharding::SlotOf(one.key))) use(one);
   });
 }
 
-TxnBody TxnBody::PartIn(const sharding::Arc& slots) const {
+TxnBody TxnBody::PartIn(const sharding::SlotRange& slots) const {
   TxnBody part{.ranges = ranges, .reservation = reservation};
   for (const Condition& condition : conditions) {
     if (slots.Contains(sharding::SlotOf(condition.key))) part.conditions.push_back(condition);

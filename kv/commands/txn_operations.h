@@ -67,14 +67,14 @@ struct TxnBody {
   bool Grows() const;
   void Validate(Validator& check) const;
 
-  // The slots of its keys and ranges, as ascending and disjoint arcs. A range has all slots, unless
-  // its keys share a hash tag.
-  std::vector<sharding::Arc> Slots() const;
+  // The slots of its keys and ranges, as ascending and disjoint slot ranges. A range has all slots,
+  // unless its keys share a hash tag.
+  std::vector<sharding::SlotRange> Slots() const;
   // The lowest of those slots. Locks that are taken in the order of slots cannot deadlock.
   sharding::Slot Home() const;
   // What concerns these slots, in the same order. It has all the ranges.
-  TxnBody PartIn(const sharding::Arc& slots) const;
-  void ListKeysIn(const sharding::Arc& slots, KeyVisitor use) const;
+  TxnBody PartIn(const sharding::SlotRange& slots) const;
+  void ListKeysIn(const sharding::SlotRange& slots, KeyVisitor use) const;
 };
 
 // Commits at once if the shard owns all slots; the result is then that of a Txn. Otherwise it
@@ -84,6 +84,9 @@ struct BeginTxn {
 
   static constexpr std::string_view kName = "begin_txn";
   static constexpr Role kRole = Role::kData;
+  // Followers treat it like a put: it is the whole commit of a script within one shard.
+  static constexpr Handling kHandling{
+      .queue = LeaderQueue::kTransactions, .may_be_applied_late = true, .names_user = true};
   static constexpr Tag kTags[] = {{.number = 36, .since = 3}};
   static void Fields(auto& self, auto& codec) { codec(self.body); }
   sharding::Slot AddressedSlot() const { return body.Home(); }
@@ -92,21 +95,23 @@ struct BeginTxn {
   void Validate(Validator& check) const { body.Validate(check); }
 };
 
-// Prepares those of `slots` that the owner of the first one has; the result's arc names them. It
-// checks the conditions, counts the ranges, computes the rows, and stores those as intents under
-// locks. The result is then kPrepared, with one nested result for each operation in the arc.
+// Prepares those of `slots` that the owner of the first one has; the result's slot range names
+// them. It checks the conditions, counts the ranges, computes the rows, and stores those as intents
+// under locks. The result is then kPrepared, with one nested result for each operation in the slot
+// range.
 //
 // A condition that fails gives kOk without `conditions_held`, and locks nothing. A coordinator must
 // not send the command again after an unknown outcome.
 struct PrepareTxn {
   TxnId id;
-  sharding::Arc slots;
+  sharding::SlotRange slots;
   TxnBody body;
-  // How long the leader may keep it waiting for locks (node/txn/lock_waiters.h).
+  // How long the leader may keep it waiting for locks (node/txn/txn_lock_waiters.h).
   uint32_t wait_ms = 0;
 
   static constexpr std::string_view kName = "prepare_txn";
   static constexpr Role kRole = Role::kInternal;
+  static constexpr Handling kHandling{.queue = LeaderQueue::kTransactions};
   static constexpr Tag kTags[] = {{.number = 37, .since = 3}};
   static void Fields(auto& self, auto& codec) {
     codec(self.id, self.slots, self.body, self.wait_ms);
@@ -116,9 +121,7 @@ struct PrepareTxn {
   void Validate(Validator& check) const { body.Validate(check); }
 };
 
-// Ends a pending record, and finishes the home's own part. The result has `conditions_held` if the
-// answer stands, a vote if the record is now committed, and the shard's arc. kNotFound: there is no
-// record.
+// Ends a pending record, and finishes the home's own part. kNotFound: there is no record.
 struct DecideTxn {
   TxnId id;
   // The encoded result for the session. Empty: the transaction is aborted without an answer.
@@ -128,6 +131,7 @@ struct DecideTxn {
 
   static constexpr std::string_view kName = "decide_txn";
   static constexpr Role kRole = Role::kInternal;
+  static constexpr Handling kHandling{};
   static constexpr Tag kTags[] = {{.number = 38, .since = 3}};
   static void Fields(auto& self, auto& codec) { codec(self.id, self.answer, self.prepares); }
   sharding::Slot AddressedSlot() const { return id.home; }
@@ -137,8 +141,7 @@ struct DecideTxn {
   }
 };
 
-// Applies or drops the intents that the owner of `slot` has, and unlocks. It is safe to repeat. The
-// result has the shard's arc, and a vote with the position of this entry.
+// Applies or drops the intents that the owner of `slot` has, and unlocks. It is safe to repeat.
 struct FinishTxn {
   TxnId id;
   sharding::Slot slot;
@@ -148,6 +151,7 @@ struct FinishTxn {
 
   static constexpr std::string_view kName = "finish_txn";
   static constexpr Role kRole = Role::kInternal;
+  static constexpr Handling kHandling{.passes_overload = true};
   static constexpr Tag kTags[] = {{.number = 39, .since = 3}};
   static void Fields(auto& self, auto& codec) {
     codec(self.id, self.slot, self.prepare, self.decision);
@@ -165,6 +169,7 @@ struct RecordIntents {
 
   static constexpr std::string_view kName = "record_intents";
   static constexpr Role kRole = Role::kInternal;
+  static constexpr Handling kHandling{};
   static constexpr Tag kTags[] = {{.number = 45, .since = 4}};
   static void Fields(auto& self, auto& codec) { codec(self.id, self.slot); }
   sharding::Slot AddressedSlot() const { return slot; }
@@ -181,13 +186,15 @@ struct ForgetTxns {
 
   static constexpr std::string_view kName = "forget_txns";
   static constexpr Role kRole = Role::kInternal;
+  static constexpr Handling kHandling{};
   static constexpr Tag kTags[] = {{.number = 40, .since = 3}};
   static void Fields(auto& self, auto& codec) { codec(self.ids, self.finishes); }
   bool Grows() const { return false; }
   void Validate(Validator&) const {}
 };
 
-// Asks the owner of the home slot whether it has the record. The result also has the shard's arc.
+// Asks the owner of the home slot whether it has the record. The result also has the shard's slot
+// range.
 struct GetTxn {
   TxnId id;
 

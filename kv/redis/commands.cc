@@ -6,6 +6,7 @@
 
 #include "absl/container/flat_hash_map.h"
 #include "base/check.h"
+#include "base/limit.h"
 #include "kv/redis/arguments.h"
 #include "sharding/slot.h"
 
@@ -56,7 +57,7 @@ void Call::ListKeys(KeyVisitor use) const {
     if (const Command* command = WellFormedCommand(words)) {
       command->ListKeys(words, use);
     } else {
-      // Its keys are unknown, so it needs the rights to all.
+      // Its keys are unknown, so it needs the permissions to all.
       const std::string unbounded;
       use({Access::kReadWrite, unbounded, &unbounded});
     }
@@ -151,7 +152,7 @@ bool AnyHas(const Call& call, Trait trait) {
 }
 
 std::optional<std::vector<Reply>> Run(const Call& call, Store& store) {
-  constexpr size_t kEnoughBytes = 1 << 20;
+  FLOTILLA_LIMIT(size_t, kEnoughBytes, 1 << 20, 1);
   constexpr uint64_t kHandledBytesMax = 64 << 20;
   for (const WatchedKey& watched : call.watched) {
     if (store.Find(watched.key).value_or(Item()).version != watched.version) return std::nullopt;

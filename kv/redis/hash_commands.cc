@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/decimal.h"
+#include "base/limit.h"
 #include "kv/redis/arguments.h"
 #include "kv/redis/commands.h"
 
@@ -122,7 +123,7 @@ Reply List(const Request& request, Hash& hash) {
 
 Reply Scan(const Request& request) {
   constexpr uint64_t kSmallHash = 128;  // Redis returns such a one whole
-  constexpr size_t kPageBytes = 256 << 10;
+  FLOTILLA_LIMIT(size_t, kPageBytes, 256 << 10, 16 << 10);
   ScanOptions options;
   const std::optional<Reply> error = ParseScanOptions(std::span(request.words).subspan(2), options);
   if (error == kInvalidCursor) return kInvalidCursor;

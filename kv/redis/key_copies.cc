@@ -5,8 +5,9 @@
 #include "base/check.h"
 #include "base/coding.h"
 #include "base/crc32c.h"
+#include "base/field_codec.h"
+#include "base/limit.h"
 #include "base/status_macros.h"
-#include "kv/commands/field_codec.h"
 #include "kv/redis/reply.h"
 
 namespace flotilla::kv::redis {
@@ -14,8 +15,8 @@ namespace flotilla::kv::redis {
 namespace {
 
 // A hash within both limits is always copied whole.
-constexpr uint64_t kWholeCopyFields = 128;
-constexpr uint64_t kWholeCopyBytes = 16 << 10;
+FLOTILLA_LIMIT(uint64_t, kWholeCopyFields, 128, 1);
+FLOTILLA_LIMIT(uint64_t, kWholeCopyBytes, 16 << 10, 1);
 // A field costs about this much besides its name and value.
 constexpr uint64_t kBytesPerCopiedField = 16;
 

@@ -143,7 +143,8 @@ bool NeedsVersion3(const RestorePage& page) {
 absl::StatusOr<CommandResult> ApplyRestorePage(const RestorePage& page, uint32_t position,
                                                const CommandScope& scope, AppliedState& applied,
                                                Sessions& sessions) {
-  if (page.arc != applied.descriptor.arc) return CommandResult{.code = ResultCode::kWrongShard};
+  if (page.slot_range != applied.descriptor.slot_range)
+    return CommandResult{.code = ResultCode::kWrongShard};
   const RestoreState before = applied.restore;
   absl::StatusOr<CommandResult> result = ApplyRestoreStep(page, position, scope, applied, sessions);
   if (applied.restore != before) scope.rows.Put(ShardRowKey(), EncodeShardRow(applied));

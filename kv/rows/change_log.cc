@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "base/check.h"
+#include "base/limit.h"
 #include "base/status_macros.h"
 #include "kv/rows/history_rows.h"
 #include "sharding/slot.h"
@@ -17,7 +18,7 @@ namespace flotilla::kv {
 namespace {
 
 // A trim ends after this many bytes. The number is part of the log's meaning.
-constexpr uint64_t kMaxBytesPerTrim = 4 << 20;
+FLOTILLA_LIMIT(uint64_t, kMaxBytesPerTrim, 4 << 20, 1);
 
 // Returns a kept range that still has all the changes that the read asks for.
 absl::StatusOr<std::optional<RangeRow>> FindHistory(const storage::StateReader& state,
@@ -41,7 +42,7 @@ absl::StatusOr<std::optional<RangeRow>> FindHistory(const storage::StateReader& 
   return std::nullopt;
 }
 
-bool IsAskedFor(const Change& change, const ReadChanges& read, const sharding::Arc& owned) {
+bool IsAskedFor(const Change& change, const ReadChanges& read, const sharding::SlotRange& owned) {
   if (change.type == Change::Type::kLapse) return read.is_shared;
   if (change.outcome == Change::Outcome::kAborted) return false;
   if (!read.is_shared && !IsInRange(change.row.key, read.from, read.to)) return false;
@@ -50,7 +51,7 @@ bool IsAskedFor(const Change& change, const ReadChanges& read, const sharding::A
 }
 
 // Both return whether the page may go on.
-bool PageChange(Change change, const ReadChanges& read, const sharding::Arc& owned,
+bool PageChange(Change change, const ReadChanges& read, const sharding::SlotRange& owned,
                 ChangePager& pager) {
   const bool is_wanted = IsAskedFor(change, read, owned);
   // A shared read goes on, for the watches of other keys.
@@ -68,7 +69,8 @@ absl::StatusOr<bool> PageSavedChanges(const storage::StateReader& state, const A
   for (uint64_t number = range.saved.begin; number < range.saved.end; ++number) {
     FLOTILLA_ASSIGN_OR_RETURN(ChangeRow saved, ReadSavedChange(EngineRows(state), range, number));
     if (saved.change.revision() <= read.after) continue;
-    if (!PageChange(std::move(saved.change), read, as_of.descriptor.arc, pager)) return false;
+    if (!PageChange(std::move(saved.change), read, as_of.descriptor.slot_range, pager))
+      return false;
   }
   return true;
 }
@@ -148,7 +150,8 @@ absl::StatusOr<ChangePage> ReadChangePage(const storage::StateReader& state,
     }
     FLOTILLA_ASSIGN_OR_RETURN(ChangeRow row, DecodeChangeRow(rows->value()));
     const bool is_newest = row.change.revision() == as_of.history.newest;
-    if (!PageChange(std::move(row.change), read, as_of.descriptor.arc, pager) || is_newest) break;
+    if (!PageChange(std::move(row.change), read, as_of.descriptor.slot_range, pager) || is_newest)
+      break;
   }
   return std::move(pager).Finish(as_of.revision);
 }
@@ -169,9 +172,9 @@ absl::Status SetOutcomeOfChanges(const CommandScope& scope, const TxnPart& part,
 
 std::vector<std::optional<Row>> KeysOfOpenTxns(const AppliedState& as_of, const ReadChanges& read) {
   // Every page carries the list. Beyond these sizes it gets coarser, which only raises a lag.
-  constexpr size_t kMaxKeysOfPart = 32;
-  constexpr size_t kMaxListBytes = 32 << 10;
-  const sharding::Arc& owned = as_of.descriptor.arc;
+  FLOTILLA_LIMIT(size_t, kMaxKeysOfPart, 32, 1);
+  FLOTILLA_LIMIT(size_t, kMaxListBytes, 32 << 10, 1);
+  const sharding::SlotRange& owned = as_of.descriptor.slot_range;
   std::vector<std::optional<Row>> rows;
   size_t bytes = 0;
   for (const auto& part : as_of.txns.parts) {

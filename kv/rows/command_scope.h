@@ -33,7 +33,7 @@ struct Recording {
 struct CommandScope {
   uint32_t keyspace;
   const Limits& limits;
-  sharding::Arc arc;                   // the slots that the shard owns
+  sharding::SlotRange slot_range;      // the slots that the shard owns
   const storage::StateReader& engine;  // the state below `rows`
   PendingRows& rows;
   uint64_t& revision;  // the newest version given out so far
@@ -69,9 +69,10 @@ class NestedScope {
         rows_(outer.rows, batch_),
         revision_(outer.revision),
         expiry_(outer.expiry),
-        scope_{outer.keyspace,  outer.limits, outer.arc,    outer.engine,  rows_,
-               revision_,       expiry_,      outer.budget, outer.unix_ms, outer.cluster_version,
-               outer.recording, outer.locks,  outer.user} {
+        scope_{
+            outer.keyspace,  outer.limits, outer.slot_range, outer.engine,  rows_,
+            revision_,       expiry_,      outer.budget,     outer.unix_ms, outer.cluster_version,
+            outer.recording, outer.locks,  outer.user} {
     if (outer.recording.history == nullptr) return;
     history_ = *outer.recording.history;
     scope_.recording.history = &history_;

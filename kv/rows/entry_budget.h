@@ -11,6 +11,7 @@
 #include <cstddef>
 #include <cstdint>
 
+#include "base/limit.h"
 #include "kv/result.h"
 
 namespace flotilla::kv {
@@ -18,7 +19,7 @@ namespace flotilla::kv {
 class EntryBudget {
  public:
   // A command starts only while less than this is spent, so the last one may exceed it.
-  static constexpr uint64_t kMaxBytes = 32 << 20;
+  FLOTILLA_LIMIT(uint64_t, kMaxBytes, 32 << 20, 1024);
   // Limits the total size of the values that one Batch or Txn appends to or gives a new TTL.
   static constexpr uint64_t kMaxRewrittenBytes = 32 << 20;
 

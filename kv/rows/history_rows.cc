@@ -1,8 +1,8 @@
 #include "kv/rows/history_rows.h"
 
 #include "base/coding.h"
+#include "base/field_codec.h"
 #include "base/status_macros.h"
-#include "kv/commands/field_codec.h"
 #include "kv/formats.h"
 
 namespace flotilla::kv {

@@ -5,6 +5,7 @@
 #include <memory>
 #include <utility>
 
+#include "base/limit.h"
 #include "base/status_macros.h"
 #include "kv/cluster_version.h"
 #include "kv/history.h"
@@ -63,9 +64,9 @@ void KeptRanges::Refund(const Range& range) {
 }
 
 std::optional<RangeRowId> KeptRanges::Widen(const CommandScope& scope, const RangeRowId& id) const {
-  constexpr uint64_t kWidenedPerLength = 64;
+  FLOTILLA_LIMIT(uint64_t, kWidenedPerLength, 64, 1);
   if (ranges_.contains(id)) return std::nullopt;
-  const uint64_t slots = scope.arc.last.value - scope.arc.first.value + 1;
+  const uint64_t slots = scope.slot_range.last.value - scope.slot_range.first.value + 1;
   const Usage limit{kMaxRanges, kMaxBytesOfAllShards / sharding::kSlotCount * slots};
   if (exact_.HasRoom(scope.user, limit)) return std::nullopt;
   Usage widened_limit{.bytes = Usage::kUnlimited};

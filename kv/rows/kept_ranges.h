@@ -20,6 +20,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "base/fair_share.h"
+#include "base/limit.h"
 #include "kv/commands/history_operations.h"
 #include "kv/rows/command_scope.h"
 #include "kv/rows/history_rows.h"
@@ -32,10 +33,10 @@ class KeptRanges {
  public:
   // Beyond a user's share of these limits, the shard keeps one of the WiderRanges instead. All
   // numbers here are part of the log's meaning.
-  static constexpr size_t kMaxRanges = 10'000;
+  FLOTILLA_LIMIT(size_t, kMaxRanges, 10'000, 1);
   // The memory for ranges. A prefix is kept in every shard, so each gets the part of its slots.
-  static constexpr uint64_t kMaxBytesOfAllShards = 32 << 20;
-  static constexpr uint64_t kMaxSavedPerRange = 1024;
+  FLOTILLA_LIMIT(uint64_t, kMaxBytesOfAllShards, 32 << 20, 16 << 10);
+  FLOTILLA_LIMIT(uint64_t, kMaxSavedPerRange, 1024, 1);
 
   absl::Status Load(const storage::StateReader& state);
 

@@ -5,6 +5,7 @@
 #include <optional>
 #include <utility>
 
+#include "base/limit.h"
 #include "base/status_macros.h"
 #include "kv/rows/change_log.h"
 #include "kv/rows/kept_ranges.h"
@@ -14,7 +15,8 @@ namespace flotilla::kv {
 namespace {
 
 // One trim saves about this much, however many ranges contain its changes.
-constexpr Usage kSavedPerTrim{8192, 8 << 20};
+FLOTILLA_LIMIT(uint64_t, kRowsSavedPerTrim, 8192, 2);
+FLOTILLA_LIMIT(uint64_t, kBytesSavedPerTrim, 8 << 20, 256);
 
 void SpendWork(Usage& work, uint64_t bytes) {
   work.bytes -= std::min(work.bytes, bytes);
@@ -34,7 +36,7 @@ uint64_t RevisionOfRow(const ChangeRow& row) { return row.change.revision(); }
 // Saved changes may add a quarter to the history. A range gets a part of what its user has left,
 // so any number of busy ranges leave as much room for a quiet one as each of them has.
 uint64_t KeptRanges::MaxSavedBytes(const RangeRow& range, const TrimHistory& trim) const {
-  constexpr uint64_t kMaxBytesPerRange = 2 << 20;
+  FLOTILLA_LIMIT(uint64_t, kMaxBytesPerRange, 2 << 20, 64);
   const uint64_t room =
       RoomFor(saved_.Of(*range.user).bytes, saved_.total().bytes, trim.keep_bytes / 4);
   return std::min(kMaxBytesPerRange, room / 4);
@@ -56,7 +58,7 @@ void KeptRanges::Save(const CommandScope& scope, const TrimHistory& trim,
   }
   // The quietest ranges come first, in case the work runs out.
   std::ranges::stable_sort(affected, {}, [](const auto& one) { return one.second.size(); });
-  Usage work = kSavedPerTrim;
+  Usage work{kRowsSavedPerTrim, kBytesSavedPerTrim};
   for (const auto& [range, changes] : affected) {
     RangeRow& row = range->second;
     if (row.saved.floor >= scope.recording.history->floor) continue;
@@ -142,7 +144,7 @@ absl::StatusOr<bool> KeptRanges::TrimSaved(const CommandScope& scope, const Trim
   // The room that the largest give up may be enough for the others.
   std::ranges::stable_sort(due, std::greater(),
                            [](const Range* range) { return range->second.saved.bytes; });
-  Usage work{2 * kSavedPerTrim.count, 2 * kSavedPerTrim.bytes};
+  Usage work{2 * kRowsSavedPerTrim, 2 * kBytesSavedPerTrim};
   for (Range* const range : due) {
     RangeRow& row = range->second;
     for (SavedChanges& saved = row.saved; saved.count() > 0; ++saved.begin) {

@@ -16,7 +16,7 @@ absl::StatusOr<std::optional<std::string>> LeaseCache::Rows::Get(const std::stri
 
 bool LeaseCache::CoversRenewal(std::string_view command) const {
   // The head rules out the commands that are costly to decode.
-  if (!PassesOverload(command)) return false;
+  if (!HandlingOf(command).maintains_lease) return false;
   const absl::StatusOr<Command> decoded = DecodeCommand(command);
   const auto* const renew = decoded.ok() ? std::get_if<RenewLease>(&decoded->operation) : nullptr;
   return renew != nullptr && !renew->condition.has_value() &&

@@ -13,6 +13,7 @@
 
 #include "absl/container/flat_hash_map.h"
 #include "absl/status/statusor.h"
+#include "base/limit.h"
 #include "kv/rows/pending_rows.h"
 #include "storage/engine.h"
 
@@ -22,7 +23,7 @@ class LeaseCache {
  public:
   // About 1.5 MiB. A full cache evicts nothing: leases are renewed in turn, so the least recently
   // used row is the next one to be read. Leases that end make room.
-  static constexpr size_t kMaxRows = 14'000;
+  FLOTILLA_LIMIT(size_t, kMaxRows, 14'000, 1);
 
   // The rows of the engine, read through the cache.
   class Rows final : public RowSource {

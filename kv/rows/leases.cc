@@ -8,9 +8,10 @@
 #include "base/check.h"
 #include "base/coding.h"
 #include "base/fair_share.h"
+#include "base/field_codec.h"
+#include "base/limit.h"
 #include "base/status_macros.h"
 #include "kv/cluster_version.h"
-#include "kv/commands/field_codec.h"
 #include "kv/formats.h"
 #include "kv/rows/key_rows.h"
 #include "kv/rows/lock_checks.h"
@@ -210,7 +211,7 @@ absl::StatusOr<std::vector<std::string>> AttachedKeys(const RowSource& rows, con
 
 absl::Status ReadLeasePage(const storage::StateReader& state, const AppliedState& as_of,
                            const ListLeases& list, ReadResult& result) {
-  constexpr size_t kMaxLeasesVisited = 1000;
+  FLOTILLA_LIMIT(size_t, kMaxLeasesVisited, 1000, 1);
   const EngineRows source(state);
   EntryBudget budget;
   size_t visited = 0;
@@ -224,7 +225,7 @@ absl::Status ReadLeasePage(const storage::StateReader& state, const AppliedState
       break;
     }
     const LeaseId id = DecodeLeaseRowKey(rows->key());
-    if (!list.slots.Contains(id.slot) || !as_of.descriptor.arc.Contains(id.slot)) continue;
+    if (!list.slots.Contains(id.slot) || !as_of.descriptor.slot_range.Contains(id.slot)) continue;
     FLOTILLA_ASSIGN_OR_RETURN(const std::optional<Lease> lease, FindLease(source, id));
     if (!lease.has_value()) return absl::DataLossError("the key of a lease row is malformed");
     FLOTILLA_ASSIGN_OR_RETURN(const ListedLease listed,
@@ -328,7 +329,7 @@ absl::StatusOr<uint64_t> ReapLease(const CommandScope& scope, std::string_view r
   FLOTILLA_ASSIGN_OR_RETURN(const LockHolder holder, FindLockOnLease(scope, id));
   if (holder != kNoLockHolder) {
     // The row moves behind the others that are due, or stuck leases would use up every page.
-    constexpr uint64_t kLongestPauseMs = 500;
+    FLOTILLA_LIMIT(uint64_t, kLongestPauseMs, 500, 10);
     const uint64_t overdue_ms = scope.expiry.clock_ms - lease->expiry.deadline_ms;
     const uint64_t delay_ms = scope.cluster_version < kVersionWithReapingPastLocks
                                   ? 0

@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/limit.h"
 #include "base/status_macros.h"
 #include "kv/rows/key_rows.h"
 #include "kv/rows/leases.h"
@@ -18,7 +19,7 @@ namespace {
 
 // A page ends early if its values are larger than this on average. The number is part of the log's
 // meaning, so all replicas must agree on it.
-constexpr uint64_t kBytesPerCheck = 8 << 10;
+FLOTILLA_LIMIT(uint64_t, kBytesPerCheck, 8 << 10, 16);
 
 // One page of a pass.
 class LeftoverSearch {

@@ -15,9 +15,7 @@ LockHolder FindLock(const CommandScope& scope, const KeyUse& use) {
   const KeptRanges* const watched = scope.recording.ranges;
   if (holder != kNoLockHolder || watched == nullptr || use.access == Access::kRead) return holder;
   if (use.range_end == nullptr && !watched->Covers(use.key)) return kNoLockHolder;
-  const std::optional<sharding::Slot> slot = use.range_end == nullptr
-                                                 ? sharding::SlotOf(use.key)
-                                                 : sharding::SlotOfRange(use.key, *use.range_end);
+  const std::optional<sharding::Slot> slot = use.Slot();
   const LockHolder earlier = scope.locks->FindIntent([&](const KeyLock& lock) {
     return lock.slot == slot.value_or(lock.slot) && watched->Covers(lock.key);
   });

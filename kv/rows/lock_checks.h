@@ -4,7 +4,6 @@
 #define FLOTILLA_KV_ROWS_LOCK_CHECKS_H_
 
 #include "kv/commands/definition.h"
-#include "kv/result.h"
 #include "kv/rows/command_scope.h"
 #include "kv/txn_state.h"
 
@@ -22,10 +21,6 @@ LockHolder FindLockOnKeysOf(const T& request, const CommandScope& scope) {
     if (holder == kNoLockHolder) holder = FindLock(scope, use);
   });
   return holder;
-}
-
-inline CommandResult LockedBy(LockHolder holder) {
-  return {.code = ResultCode::kLocked, .version = holder};
 }
 
 }  // namespace flotilla::kv

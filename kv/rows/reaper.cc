@@ -11,6 +11,7 @@
 #include "kv/lock_table.h"
 #include "kv/rows/key_rows.h"
 #include "kv/rows/leases.h"
+#include "kv/rows/lock_checks.h"
 #include "kv/rows/rows.h"
 
 namespace flotilla::kv {
@@ -19,7 +20,11 @@ namespace {
 
 LockHolder LockOnRow(const CommandScope& scope, std::string_view row_key) {
   if (scope.locks == nullptr || row_key >= DataRowsEnd(0)) return kNoLockHolder;
-  return scope.locks->Find({Access::kWrite, std::string(UserKey(row_key))});
+  const std::string key(UserKey(row_key));
+  const KeyUse use{Access::kWrite, key};
+  // Like a write, an EXPIRE must not overtake the events of a transaction in its slot.
+  return scope.cluster_version < kVersionWithRecordedIntents ? scope.locks->Find(use)
+                                                             : FindLock(scope, use);
 }
 
 // The keys of a stuck transaction stay at the front of the index, where they would use up every

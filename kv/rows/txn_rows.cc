@@ -9,8 +9,8 @@
 
 #include "base/check.h"
 #include "base/coding.h"
+#include "base/field_codec.h"
 #include "base/status_macros.h"
-#include "kv/commands/field_codec.h"
 #include "kv/formats.h"
 
 namespace flotilla::kv {

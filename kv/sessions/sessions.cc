@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "base/check.h"
+#include "base/limit.h"
 #include "base/status_macros.h"
 #include "kv/formats.h"
 
@@ -17,7 +18,7 @@ namespace {
 
 // One entry deletes about this many rows of expired sessions; after an outage thousands may be due.
 // The number is part of the log's meaning, so all replicas must agree on it.
-constexpr size_t kExpiredRowsPerEntry = 1000;
+FLOTILLA_LIMIT(size_t, kExpiredRowsPerEntry, 1000, 100);
 
 template <typename Answers>
 auto FindSequence(Answers& answers, uint64_t sequence) {

@@ -26,6 +26,8 @@ struct DiskReport {
   Duration sync_time{0};  // 0: unknown
   bool stalled = false;
 
+  static constexpr uint8_t kTags[] = {38};
+  static void Fields(auto& self, auto& codec) { codec(self.sync_time, self.stalled); }
   friend bool operator==(const DiskReport&, const DiskReport&) = default;
 };
 

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "base/limit.h"
 #include "base/status_macros.h"
 
 namespace flotilla::node {
@@ -12,8 +13,8 @@ namespace {
 constexpr const char* kSessionFull = "too many unacknowledged writes in the session";
 constexpr const char* kNoVote = "another shard of the transaction is unreachable or too slow: ";
 // Short enough that a client waits no longer than it must, long enough to let a queue drain.
-constexpr Duration kRetrySoon = std::chrono::milliseconds(20);
-constexpr Duration kRetryLater = std::chrono::milliseconds(500);
+FLOTILLA_LIMIT(Duration, kRetrySoon, 20ms, 5ms);
+FLOTILLA_LIMIT(Duration, kRetryLater, 500ms, 20ms);
 
 constexpr const char* kNotForThisNode = "flotilla/not-for-this-node";
 

@@ -47,8 +47,8 @@ Error Restoring();
 // The cluster's version is below the one that the request needs.
 Error NeedsUpgrade(uint32_t needed, uint32_t cluster_version);
 
-// kFailedPrecondition: the request needs the leader of the shard or directory, which this node is
-// not. Unlike a leader's final refusal, it is worth a retry, elsewhere or later.
+// kFailedPrecondition: the request needs the leader of the shard or metadata shard, which this node
+// is not. Unlike a leader's final refusal, it is worth a retry, elsewhere or later.
 absl::Status NotForThisNode(std::string_view why);
 bool IsNotForThisNode(const absl::Status& status);
 // Whether the shard has no room for another answer in the write's session.

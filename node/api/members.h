@@ -8,13 +8,13 @@
 
 namespace flotilla::node {
 
-// Returns none while the directory is unknown. A node that has just joined, or a founder that has
-// never reported, counts although the directory lacks it.
+// Returns none while the metadata shard is unknown. A node that has just joined, or an initial node
+// that has never reported, counts although the metadata shard lacks it.
 inline std::set<NodeId> MembersOf(const NodeStatus& status) {
-  if (status.directory.nodes.empty()) return {};
+  if (status.metadata.nodes.empty()) return {};
   std::set<NodeId> members(status.connected.begin(), status.connected.end());
   members.insert(status.self.node);
-  for (const sharding::NodeRecord& record : status.directory.nodes) members.insert(record.node);
+  for (const sharding::NodeRecord& record : status.metadata.nodes) members.insert(record.node);
   for (const ReplicaStatus& replica : status.replicas) {
     for (const raft::Member& voter : replica.raft.configuration.voters) members.insert(voter.node);
   }

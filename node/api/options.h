@@ -20,7 +20,7 @@ namespace flotilla::node {
 
 struct NodeOptions {
   NodeId node;
-  std::string data_folder;
+  std::string data_dir;
   std::vector<std::string> join;  // peer addresses, our own may be among them
   uint32_t initial_nodes = 1;
   std::string advertise_peer;
@@ -37,20 +37,22 @@ struct NodeOptions {
   // Tests lower this to stand in for an older release.
   uint32_t supported_version = kv::kNewestClusterVersion;
 
-  // The number of shards in a new cluster. Each owns an equal arc.
+  // The number of shards in a new cluster. Each owns an equal slot range.
   uint32_t initial_shards = 1;
 
   raft::RaftOptions raft;
   Duration tick = std::chrono::milliseconds(50);
 
   // Every shard has this many replicas, or an odd number where nodes are fewer. 0: one on every
-  // founder.
+  // initial node.
   uint32_t replicas = 0;
-  // Whether this node, when it leads the directory, moves replicas and leaders and splits shards.
+  // Whether this node, when it leads the metadata shard, moves replicas and leaders and splits
+  // shards.
   bool balance = false;
   // A node's replicas are replaced once it has been silent for this long.
   Duration dead_after = std::chrono::minutes(10);
-  // The directory forgets a node that has left, holds no replica and has been silent for this long.
+  // The metadata shard forgets a node that has left, holds no replica and has been silent for this
+  // long.
   Duration gone_after = std::chrono::seconds(15);
   // A replica keeps this many bytes of applied entries while it drafts a split's child. Beyond
   // that, and always with 0, it makes the child at the split.
@@ -67,7 +69,7 @@ struct NodeOptions {
   Duration load_span = std::chrono::seconds(30);
   uint64_t least_load = 50;
 
-  storage::LogOptions log;  // folder, node and incarnation are filled in by the node
+  storage::LogOptions log;  // directory, node and incarnation are filled in by the node
   kv::Limits limits;
   kv::SessionLimits session_limits;
 
@@ -78,7 +80,7 @@ struct NodeOptions {
   // The most bytes of client commands in one log entry.
   size_t max_entry_bytes = 1 << 20;
   // A round of writes or reads waits at most this long for the answers to the last one
-  // (node/replica/round_pacer.h). With 0 every turn is a round.
+  // (node/replica/shared/round_pacer.h). With 0 every turn is a round.
   Duration round_spacing = std::chrono::milliseconds(8);
   // One turn applies and reads at most this many bytes on the node's own thread, which takes about
   // a millisecond.
@@ -96,7 +98,7 @@ struct NodeOptions {
   // A replica flushes its engine when the log after the durable index exceeds either limit.
   uint64_t flush_log_bytes = 64 << 20;
   uint64_t flush_log_entries = 200'000;
-  // The approximate limit on unflushed writes of all replicas (node/replica/memtable_budget.h).
+  // The approximate limit on unflushed writes of all replicas (node/replica/log/memtable_budget.h).
   uint64_t memtable_budget_bytes = 32 << 20;
   // The node's replicas share these evenly: the applied entries that are kept for slow peers, and
   // the committed entries that wait to be applied. The limits in `raft` hold for each replica too.

@@ -12,7 +12,7 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/status/statusor.h"
 #include "base/ids.h"
-#include "node/api/founding_plan.h"
+#include "node/api/bootstrap_plan.h"
 
 namespace flotilla::node {
 
@@ -20,13 +20,16 @@ namespace flotilla::node {
 enum class PeerChannel : uint8_t { kUrgent = 0, kAppend = 1, kBulk = 2 };
 inline constexpr int kPeerChannelCount = 3;
 
-// A member of the founding group of a cluster, or a node that joined later.
+// A member of the bootstrap group of a cluster, or a node that joined later.
 struct NodeAddress {
   NodeId node;
   Incarnation incarnation;
   std::string peer_address;
   std::string client_address;
 
+  static void Fields(auto& self, auto& codec) {
+    codec(self.node, self.incarnation, self.peer_address, self.client_address);
+  }
   friend bool operator==(const NodeAddress&, const NodeAddress&) = default;
 };
 
@@ -36,12 +39,12 @@ struct Hello {
   uint32_t protocol_oldest = 1;
   uint32_t protocol_newest = 1;
   NodeAddress self;
-  ClusterId cluster;  // none: this node's folder is empty
+  ClusterId cluster;  // none: this node's directory is empty
   uint32_t initial_nodes = 0;
-  FoundingPlan plan;  // the plan with which the sender's cluster was, or will be, founded
+  BootstrapPlan plan;  // the plan with which the sender's cluster was, or will be, bootstrapped
   std::vector<std::string> join;  // sorted
-  // The founding members, in the order of their ids; empty while none is formed.
-  std::vector<NodeAddress> founders;
+  // The bootstrap members, in the order of their ids; empty while none is formed.
+  std::vector<NodeAddress> initial_members;
   // Addresses of other nodes that the sender knows. Only a hint: the receiver asks each for its own
   // Hello.
   std::vector<std::string> others;

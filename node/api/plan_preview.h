@@ -26,7 +26,7 @@ struct PlanPreview {
     uint64_t bytes = 0;    // of the shard; 0 where no replica is copied
     std::string reason{};  // for a split, the figures behind its cause
   };
-  // Replicas on a node, the directory's among them.
+  // Replicas on a node, the metadata shard's among them.
   struct NodeTotal {
     NodeId node;
     uint64_t replicas = 0;
@@ -34,7 +34,7 @@ struct PlanPreview {
   };
 
   std::vector<Step> steps;
-  std::vector<sharding::Shortfall> shortfalls;
+  std::vector<sharding::BlockedWork> shortfalls;
   sharding::Movement movement;
   std::vector<NodeTotal> nodes;  // by node
   // The number of running steps that the plan treats as done.

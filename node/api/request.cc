@@ -2,7 +2,13 @@
 
 #include <algorithm>
 
+#include "node/api/authorizer.h"
+
 namespace flotilla::node {
+
+RequestContext NodeRequestUntil(MonoTime deadline) {
+  return {.principal = std::string(kNodePrincipal), .deadline = deadline};
+}
 
 MonoTime AnswerBy(MonoTime deadline, MonoTime now, Duration most) {
   constexpr int kShareOfTheWay = 10;

@@ -31,6 +31,9 @@ struct RequestContext {
   bool sampled = false;
 };
 
+// The context of a request that the node makes in its own name (kNodePrincipal).
+RequestContext NodeRequestUntil(MonoTime deadline);
+
 // Returns when a reply must be sent to arrive by `deadline`. A tenth of the remaining time, up to
 // `most`, is reserved for transit. If the reply is late, the caller sees only a timeout.
 MonoTime AnswerBy(MonoTime deadline, MonoTime now, Duration most);
@@ -65,7 +68,7 @@ struct Route {
   uint64_t version = 0;
   NodeId leader;                 // none when unknown
   std::string leader_address;    // the leader's advertised client address
-  std::vector<NodeId> voters{};  // only in Node::ShardMap, as the directory lists them
+  std::vector<NodeId> voters{};  // only in Node::ShardMap, as the metadata shard lists them
 };
 
 struct Error {

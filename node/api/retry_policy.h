@@ -2,9 +2,9 @@
 // it is able and willing to do as a RetryPolicy:
 //
 //   node/requests/retry_queue.cc      the node, for requests that certainly had no effect
-//   server/gateway/shard_caller.h     the gateway, which keeps sessions for its callers
-//   client/calls/server_error.cc      the client library; tests/server/retry_policy_test.cc checks
-//                                     that it follows this rule
+//   server/core/gateway/shard_caller.h     the gateway, which keeps sessions for its callers
+//   client/calls/server_error.cc      the client library; tests/server/core/retry_policy_test.cc
+//                                     checks that it follows this rule
 #ifndef FLOTILLA_NODE_API_RETRY_POLICY_H_
 #define FLOTILLA_NODE_API_RETRY_POLICY_H_
 

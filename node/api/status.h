@@ -1,4 +1,4 @@
-// The status of a node, its replicas and the directory.
+// The status of a node, its replicas and the metadata shard.
 #ifndef FLOTILLA_NODE_API_STATUS_H_
 #define FLOTILLA_NODE_API_STATUS_H_
 
@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "kv/directory/operation_record.h"
+#include "kv/metadata/operation_record.h"
 #include "node/api/disk_status.h"
 #include "node/api/peer_transport.h"
 #include "node/api/transfer_meter.h"
@@ -43,7 +43,7 @@ struct ScrubProgress {
 struct ReplicaStatus {
   ShardId shard;
   uint64_t shard_version = 0;
-  sharding::Arc arc;
+  sharding::SlotRange slot_range;
   raft::RaftStatus raft;
   bool is_behind = false;  // it has not been up to date with its leader in the last second
   LogIndex engine_durable;
@@ -68,16 +68,16 @@ struct ReplicaStatus {
   bool is_held = false;  // for a snapshot read
   uint64_t pinned_views = 0;
 };
-// The directory of nodes and shards, as this node knows it.
-struct DirectoryStatus {
-  // This node's replica of the directory, if it has one.
+// The metadata of nodes and shards, as this node knows it.
+struct MetadataStatus {
+  // This node's replica of the metadata shard, if it has one.
   std::optional<ReplicaStatus> replica;
   NodeId leader;  // none when unknown
   uint64_t map_version = 0;
   uint32_t replicas_wanted = 0;
-  uint32_t own_replicas_wanted = 0;  // of the directory itself
+  uint32_t own_replicas_wanted = 0;  // of the metadata shard itself
   std::vector<sharding::NodeRecord> nodes;
-  // Only the directory's leader fills `heard` and `under_way`. A node's silence counts from its
+  // Only the metadata leader fills `heard` and `under_way`. A node's silence counts from its
   // last report, or from the beginning of this leadership.
   struct Heard {
     NodeId node;
@@ -88,7 +88,7 @@ struct DirectoryStatus {
     std::string step;  // "move shard 3 from node 1 to node 4"
     ShardId shard;
     Duration since{0};
-    kv::OperationId operation;  // none if the directory does not record the step
+    kv::OperationId operation;  // none if the metadata shard does not record the step
     TransferMeter::Reading progress;
   };
   std::vector<StepUnderWay> under_way;
@@ -110,7 +110,7 @@ struct NodeStatus {
   std::vector<NodeAddress> peers;
   std::vector<NodeId> connected;
   std::vector<ReplicaStatus> replicas;  // of shards
-  DirectoryStatus directory;
+  MetadataStatus metadata;
   storage::LogStatus log;
   DiskStatus disk;
 };

@@ -21,6 +21,9 @@ struct LearnerProgress {
   uint64_t bytes_total = 0;
   uint64_t entries_behind = 0;
 
+  static void Fields(auto& self, auto& codec) {
+    codec(self.node, self.bytes_done, self.bytes_total, self.entries_behind);
+  }
   friend bool operator==(const LearnerProgress&, const LearnerProgress&) = default;
 };
 

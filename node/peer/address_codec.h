@@ -1,20 +1,18 @@
-// Node addresses and Hellos to bytes and back; part of the IDENTITY file and of the peer protocol.
+// Hellos to bytes and back.
 #ifndef FLOTILLA_NODE_PEER_ADDRESS_CODEC_H_
 #define FLOTILLA_NODE_PEER_ADDRESS_CODEC_H_
 
+#include <cstdint>
 #include <string>
 #include <string_view>
-#include <vector>
 
 #include "absl/status/statusor.h"
-#include "base/coding.h"
 #include "node/api/peer_transport.h"
 
 namespace flotilla::node {
 
-void EncodeAddresses(const std::vector<NodeAddress>& addresses, std::string& out);
-// Fails the decoder when malformed.
-std::vector<NodeAddress> DecodeAddresses(Decoder& in);
+// More than any cluster has. A Hello or IDENTITY with a longer list is damaged.
+inline constexpr uint64_t kMaxListedNodes = 10'000;
 
 std::string EncodeHello(const Hello& hello);
 absl::StatusOr<Hello> DecodeHello(std::string_view bytes);

@@ -18,8 +18,8 @@
 #include "kv/read.h"
 #include "kv/result.h"
 #include "node/api/request.h"
-#include "node/peer/descent.h"
-#include "node/peer/directory_messages.h"
+#include "node/peer/copy_history.h"
+#include "node/peer/metadata_messages.h"
 #include "node/peer/peer_clocks.h"
 #include "node/peer/scrub_messages.h"
 #include "node/peer/shard_order.h"
@@ -34,18 +34,26 @@ using ForwardId = uint64_t;
 struct ForwardedWrite {
   ForwardId id = 0;
   WriteRequest request;  // its deadline travels as the time that is left
+
+  static constexpr uint8_t kTags[] = {4};
 };
 struct ForwardedRead {
   ForwardId id = 0;
   ReadRequest request;
+
+  static constexpr uint8_t kTags[] = {5};
 };
 struct WriteAnswer {
   ForwardId id = 0;
   WriteReply reply;
+
+  static constexpr uint8_t kTags[] = {6};
 };
 struct ReadAnswer {
   ForwardId id = 0;
   ReadReply reply;
+
+  static constexpr uint8_t kTags[] = {7};
 };
 
 // A snapshot under way from a leader to one member. The id is the sender's, never reused in one
@@ -58,6 +66,15 @@ struct SnapshotOffer {
   std::string manifest;  // storage::EncodeSnapshotManifest
   ShardId group;
   Ancestors ancestors{};  // of the copy, the sender included
+
+  static constexpr uint8_t kPlain = 8;
+  static constexpr uint8_t kWithAncestors = 30;
+  static constexpr uint8_t kTags[] = {kPlain, kWithAncestors};
+  uint8_t tag() const { return ancestors.has_value() ? kWithAncestors : kPlain; }
+  static void Fields(auto& self, auto& codec) {
+    codec(self.transfer, self.group, self.from, self.to, self.term, self.manifest);
+    if (codec.Has(kWithAncestors)) AncestorsFields(self.ancestors, codec);
+  }
 };
 struct SnapshotData {
   uint64_t transfer = 0;
@@ -65,6 +82,13 @@ struct SnapshotData {
   uint64_t offset = 0;
   uint32_t crc32c = 0;
   std::string data;
+
+  static constexpr uint8_t kTags[] = {9};
+  static void Fields(auto& self, auto& codec) {
+    codec(self.transfer, self.group, self.offset);
+    codec.Fixed32(self.crc32c);
+    codec(self.data);
+  }
 };
 struct SnapshotAnswer {
   // kWait: the receiver is at its limit of concurrent snapshots and has queued this one.
@@ -73,6 +97,12 @@ struct SnapshotAnswer {
   ShardId group;
   Kind kind = Kind::kContinue;
   uint64_t next_offset = 0;  // kContinue: everything below has arrived
+
+  static constexpr uint8_t kTags[] = {10};
+  static void Fields(auto& self, auto& codec) {
+    codec(self.transfer, self.group, self.kind, self.next_offset);
+    codec.Require(self.kind >= Kind::kContinue && self.kind <= Kind::kWait);
+  }
 };
 
 // A node asks the leader to replace its unfit replica, which must stay stopped. The node repeats
@@ -80,12 +110,18 @@ struct SnapshotAnswer {
 struct RepairRequest {
   ShardId group;
   raft::Member failed;
+
+  static constexpr uint8_t kTags[] = {11};
+  static void Fields(auto& self, auto& codec) { codec(self.group, self.failed); }
 };
 
 // A node that was addressed as a member it does not know asks the sender what it is.
 struct MembershipQuestion {
   ShardId group;
   raft::Member member;
+
+  static constexpr uint8_t kTags[] = {12};
+  static void Fields(auto& self, auto& codec) { codec(self.group, self.member); }
 };
 // What a group knows of one of its members. Also sent unasked to one that was removed while it was
 // away (etcd#8892: it would campaign for ever).
@@ -97,6 +133,16 @@ struct MembershipAnswer {
   // The split that created the group, if any. A node whose replica of the parent has yet to reach
   // that split creates the member itself when it gets there.
   std::optional<kv::ShardOrigin> origin{};
+
+  static constexpr uint8_t kPlain = 13;
+  static constexpr uint8_t kOfChild = 14;
+  static constexpr uint8_t kTags[] = {kPlain, kOfChild};
+  uint8_t tag() const { return origin.has_value() ? kOfChild : kPlain; }
+  static void Fields(auto& self, auto& codec) {
+    codec(self.group, self.member, self.incarnation);
+    codec.Implied(self.origin, codec.Has(kOfChild));
+    if (self.origin.has_value()) codec(*self.origin);
+  }
 };
 
 // Before a shard is split its leader has the members flush what they have applied and make a draft
@@ -107,6 +153,15 @@ struct SplitPreparationRequest {
   LogIndex flush_upto;
   ShardId child{};             // none: no draft is asked for
   uint64_t shard_version = 0;  // the version of the group that is to be split
+
+  static constexpr uint8_t kPlain = 15;
+  static constexpr uint8_t kOfChild = 21;
+  static constexpr uint8_t kTags[] = {kPlain, kOfChild};
+  uint8_t tag() const { return !child.is_none() ? kOfChild : kPlain; }
+  static void Fields(auto& self, auto& codec) {
+    codec(self.group, self.from, self.flush_upto);
+    if (codec.Has(kOfChild)) codec(self.child, self.shard_version);
+  }
 };
 // Reports the engine's durable index, or none while the draft is being made. A member answers every
 // request.
@@ -114,12 +169,16 @@ struct SplitPreparationAnswer {
   ShardId group;
   raft::Member from;
   LogIndex durable;
+
+  static constexpr uint8_t kTags[] = {16};
+  static void Fields(auto& self, auto& codec) { codec(self.group, self.from, self.durable); }
 };
 
+// An item's tag (base/field_codec.h) is its kind in docs/formats.md, and is never reused.
 using PeerItem = std::variant<raft::Message, ForwardedWrite, ForwardedRead, WriteAnswer, ReadAnswer,
                               SnapshotOffer, SnapshotData, SnapshotAnswer, RepairRequest,
                               MembershipQuestion, MembershipAnswer, SplitPreparationRequest,
-                              SplitPreparationAnswer, DirectoryReport, DirectoryUpdate, ShardOrder,
+                              SplitPreparationAnswer, MetadataReport, MetadataUpdate, ShardOrder,
                               DigestReport, ScrubVerdict, ClockQuestion, ClockAnswer, DiskReport>;
 
 // Collects items, and packs heartbeats and their replies, of which there is one per group,

@@ -4,20 +4,20 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <string>
 #include <vector>
 
-#include "base/coding.h"
+#include "base/limit.h"
 #include "sharding/slot.h"
 
 namespace flotilla::node {
 
 struct LoadSample {
-  static constexpr size_t kMaxPicked = 32;
+  FLOTILLA_LIMIT(size_t, kMaxPicked, 32, 4);
 
   struct At {
     sharding::Slot slot;
     uint64_t requests = 0;
+    static void Fields(auto& self, auto& codec) { codec(self.slot, self.requests); }
     friend bool operator==(const At&, const At&) = default;
   };
 
@@ -26,12 +26,21 @@ struct LoadSample {
   // Ascending by slot. Invariant: their requests are `picked` in sum, or fewer.
   std::vector<At> slots;
 
+  static void Fields(auto& self, auto& codec) {
+    codec(self.picked);
+    codec.Require(self.picked <= kMaxPicked);
+    codec.AtMost(self.picked, self.slots);
+    uint64_t left = self.picked;
+    uint32_t lowest = 0;
+    for (const At& at : self.slots) {
+      codec.Require(at.slot.value >= lowest && at.slot.value < sharding::kSlotCount);
+      codec.Require(at.requests <= left);
+      lowest = at.slot.value + 1U;
+      left -= at.requests;
+    }
+  }
   friend bool operator==(const LoadSample&, const LoadSample&) = default;
 };
-
-// docs/formats.md, "Between nodes". What breaks the invariants fails the decoder.
-void PutLoadSample(std::string& out, const LoadSample& sample);
-LoadSample TakeLoadSample(Decoder& in);
 
 }  // namespace flotilla::node
 

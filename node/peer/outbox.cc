@@ -2,14 +2,16 @@
 
 #include <algorithm>
 
+#include "base/limit.h"
+
 namespace flotilla::node {
 
 namespace {
 
 // Well below gRPC's message limit of 16 MiB, whatever the last item adds.
-constexpr size_t kMaxEnvelopeBytes = 4 << 20;
+FLOTILLA_LIMIT(size_t, kMaxEnvelopeBytes, 4 << 20, 64);
 // A sync of this much costs more than the fixed part that holding would save.
-constexpr size_t kMaxHeldBytes = 256 << 10;
+FLOTILLA_LIMIT(size_t, kMaxHeldBytes, 256 << 10, 1);
 
 PeerChannel ChannelOf(const PeerItem& item) {
   if (const auto* message = std::get_if<raft::Message>(&item)) {
@@ -74,7 +76,8 @@ void Outbox::Add(NodeId to, const PeerItem& item) {
   leaving.envelope.Add(item, clock_.Now());
   if (const auto* write = std::get_if<ForwardedWrite>(&item)) leaving.requests.push_back(write->id);
   if (const auto* read = std::get_if<ForwardedRead>(&item)) leaving.requests.push_back(read->id);
-  if (leaving.envelope.bytes() >= kMaxEnvelopeBytes) Send(to, channel, leaving);
+  // A full envelope must not overtake the urgent ones.
+  if (leaving.envelope.bytes() >= kMaxEnvelopeBytes) SendBegun();
 }
 
 void Outbox::Send(NodeId to, PeerChannel channel, Leaving& leaving) {
@@ -86,6 +89,10 @@ void Outbox::Send(NodeId to, PeerChannel channel, Leaving& leaving) {
 
 void Outbox::Flush() {
   std::erase_if(held_, [](const auto& each) { return each.second.messages.empty(); });
+  SendBegun();
+}
+
+void Outbox::SendBegun() {
   // A peer's urgent envelope leaves before its others.
   std::ranges::sort(begun_);
   for (const auto& [to, channel] : begun_) {

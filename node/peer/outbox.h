@@ -43,6 +43,7 @@ class Outbox {
     size_t bytes = 0;
     bool is_released = false;  // until the turn ends, the peer's messages are not held
   };
+  void SendBegun();
   void Send(NodeId to, PeerChannel channel, Leaving& leaving);
   void Release(NodeId to);
   void OnTimeout();

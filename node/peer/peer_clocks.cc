@@ -2,13 +2,14 @@
 
 #include <chrono>
 
+#include "base/limit.h"
 #include "raft/quorum.h"
 
 namespace flotilla::node {
 
 namespace {
 
-constexpr Duration kBetweenClockQuestions = std::chrono::milliseconds(500);
+FLOTILLA_LIMIT(Duration, kBetweenClockQuestions, 500ms, 100ms);
 // Nodes stop seconds apart. The first one must still outvote a wrong clock among the last ones.
 constexpr Duration kClockReadingLife = std::chrono::seconds(10);
 // Clocks that are this close agree.

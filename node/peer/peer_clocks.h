@@ -22,12 +22,19 @@ struct ClockQuestion {
   uint64_t process = 0;  // tells the sender's lives apart, since each has its own monotonic clock
   MonoTime asked;
 
+  static constexpr uint8_t kTags[] = {25};
+  static void Fields(auto& self, auto& codec) {
+    codec.Fixed64(self.process);
+    codec(self.asked);
+  }
   friend bool operator==(const ClockQuestion&, const ClockQuestion&) = default;
 };
 struct ClockAnswer {
   ClockQuestion question;
   uint64_t unix_ms = 0;
 
+  static constexpr uint8_t kTags[] = {26};
+  static void Fields(auto& self, auto& codec) { codec(self.question, self.unix_ms); }
   friend bool operator==(const ClockAnswer&, const ClockAnswer&) = default;
 };
 

@@ -1,21 +1,21 @@
 #include "node/peer/relaying_transport.h"
 
-#include <chrono>
 #include <iterator>
 #include <optional>
 #include <vector>
 
+#include "base/limit.h"
 #include "kv/cluster_version.h"
 
 namespace flotilla::node {
 
 namespace {
 
-constexpr Duration kBetweenProbes = std::chrono::milliseconds(250);
+FLOTILLA_LIMIT(Duration, kBetweenProbes, 250ms, 100ms);
 // A peer that so many probes have missed is probably down, and is sought less often.
-constexpr size_t kQuickProbes = 12;
-constexpr Duration kBetweenLateProbes = std::chrono::seconds(1);
-constexpr Duration kRouteSilenceMax = std::chrono::milliseconds(1200);
+FLOTILLA_LIMIT(size_t, kQuickProbes, 12, 6);
+FLOTILLA_LIMIT(Duration, kBetweenLateProbes, 1s, 250ms);
+FLOTILLA_LIMIT(Duration, kRouteSilenceMax, 1200ms, 800ms);
 
 }  // namespace
 

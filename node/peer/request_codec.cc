@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/field_codec.h"
+
 namespace flotilla::node {
 
 namespace {
@@ -47,42 +49,24 @@ Target DecodeTarget(Decoder& in) {
   return target;
 }
 
-void EncodeRoute(const Route& route, std::string& out) {
-  PutVarint(out, route.shard.value());
-  PutVarint(out, route.version);
-  PutVarint(out, route.leader.value());
-  PutString(out, route.leader_address);
-}
-
-Route DecodeRoute(Decoder& in) {
-  Route route;
-  route.shard = ShardId(in.Varint());
-  route.version = in.Varint();
-  route.leader = NodeId(in.Varint());
-  route.leader_address = in.String();
-  return route;
+void FailureFields(auto& error, auto codec) {
+  codec(error.reason, error.outcome, error.message, error.retry_after);
+  uint8_t has_route = error.route.has_value() ? 1 : 0;
+  codec(has_route);
+  if (has_route == 0) return;
+  codec.Implied(error.route, true);
+  codec(error.route->shard, error.route->version, error.route->leader, error.route->leader_address);
 }
 
 void EncodeError(const Error& error, std::string& out) {
   PutFixed8(out, static_cast<uint8_t>(error.code));
-  if (error.ok()) return;
-  PutFixed8(out, static_cast<uint8_t>(error.reason));
-  PutFixed8(out, static_cast<uint8_t>(error.outcome));
-  PutString(out, error.message);
-  PutSignedVarint(out, error.retry_after.count());
-  PutFixed8(out, error.route.has_value() ? 1 : 0);
-  if (error.route.has_value()) EncodeRoute(*error.route, out);
+  if (!error.ok()) FailureFields(error, FieldWriter(out));
 }
 
 Error DecodeError(Decoder& in) {
   Error error;
   error.code = static_cast<absl::StatusCode>(in.Fixed8());
-  if (error.ok()) return error;
-  error.reason = static_cast<Reason>(in.Fixed8());
-  error.outcome = static_cast<Outcome>(in.Fixed8());
-  error.message = in.String();
-  error.retry_after = Duration(in.SignedVarint());
-  if (in.Fixed8() != 0) error.route = DecodeRoute(in);
+  if (!error.ok()) FailureFields(error, FieldReader(in));
   return error;
 }
 

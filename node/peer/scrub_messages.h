@@ -4,12 +4,10 @@
 #define FLOTILLA_NODE_PEER_SCRUB_MESSAGES_H_
 
 #include <cstdint>
-#include <string>
 
-#include "base/coding.h"
 #include "base/ids.h"
 #include "kv/rows/digest.h"
-#include "node/peer/descent.h"
+#include "node/peer/copy_history.h"
 #include "raft/types.h"
 
 namespace flotilla::node {
@@ -22,6 +20,14 @@ struct DigestReport {
   kv::PageDigest digest;
   Ancestors ancestors{};  // of the rows that were digested
 
+  static constexpr uint8_t kPlain = 23;
+  static constexpr uint8_t kWithAncestors = 31;
+  static constexpr uint8_t kTags[] = {kPlain, kWithAncestors};
+  uint8_t tag() const { return ancestors.has_value() ? kWithAncestors : kPlain; }
+  static void Fields(auto& self, auto& codec) {
+    codec(self.group, self.from, self.index, self.digest.hash, self.digest.next);
+    if (codec.Has(kWithAncestors)) AncestorsFields(self.ancestors, codec);
+  }
   friend bool operator==(const DigestReport&, const DigestReport&) = default;
 };
 
@@ -37,20 +43,22 @@ struct ScrubVerdict {
   raft::Member to;
   Term term;
   Kind kind = Kind::kAgreed;
-  // The index of the first page of the pass behind the verdict, from kv::kVersionWithDescent on.
-  // With kAgreed, all members have agreed in that pass. With kOutvoted, the leader has counted
+  // The index of the first page of the pass behind the verdict, from kv::kVersionWithCopyHistory
+  // on. With kAgreed, all members have agreed in that pass. With kOutvoted, the leader has counted
   // copies once. It is none in all other verdicts.
   LogIndex pass_began{};
 
+  static constexpr uint8_t kPlain = 24;
+  static constexpr uint8_t kOfPass = 32;
+  static constexpr uint8_t kTags[] = {kPlain, kOfPass};
+  uint8_t tag() const { return !pass_began.is_none() ? kOfPass : kPlain; }
+  static void Fields(auto& self, auto& codec) {
+    codec(self.group, self.to, self.term, self.kind);
+    codec.Require(self.kind >= Kind::kAgreed && self.kind <= Kind::kUndecidable);
+    if (codec.Has(kOfPass)) codec(self.pass_began);
+  }
   friend bool operator==(const ScrubVerdict&, const ScrubVerdict&) = default;
 };
-
-// These leave out `ancestors` and `pass_began`, which only the newer kinds of items have.
-void PutDigestReport(std::string& out, const DigestReport& report);
-void PutScrubVerdict(std::string& out, const ScrubVerdict& verdict);
-// Malformed bytes make `in` fail.
-DigestReport TakeDigestReport(Decoder& in);
-ScrubVerdict TakeScrubVerdict(Decoder& in);
 
 }  // namespace flotilla::node
 

@@ -1,13 +1,12 @@
-// An order from the directory's leader to a shard's leader. Each is one small step, conditional on
+// An order from the metadata leader to a shard's leader. Each is one small step, conditional on
 // the state it was planned for, so it may safely be delayed, duplicated or lost. The shard's next
 // report shows whether it was executed.
 #ifndef FLOTILLA_NODE_PEER_SHARD_ORDER_H_
 #define FLOTILLA_NODE_PEER_SHARD_ORDER_H_
 
-#include <string>
+#include <cstdint>
 #include <variant>
 
-#include "base/coding.h"
 #include "base/ids.h"
 #include "kv/command.h"
 #include "raft/types.h"
@@ -27,6 +26,9 @@ struct ChangeMembers {
     return add_learner.is_none() && promote.is_none() && remove.is_none();
   }
 
+  static void Fields(auto& self, auto& codec) {
+    codec(self.configuration, self.add_learner, self.promote, self.remove);
+  }
   friend bool operator==(const ChangeMembers&, const ChangeMembers&) = default;
 };
 // Leadership goes to a voter, if the term is still this one.
@@ -34,17 +36,21 @@ struct HandOver {
   Term term;
   NodeId to;
 
+  static void Fields(auto& self, auto& codec) { codec(self.term, self.to); }
   friend bool operator==(const HandOver&, const HandOver&) = default;
 };
 
 struct ShardOrder {
   ShardId shard;
-  // The last two name the version that they are meant for.
+  // The last two name the version that they are meant for. The order is part of the format.
   std::variant<ChangeMembers, HandOver, kv::SplitShard, kv::CallOffSplit> what;
-};
 
-void PutShardOrder(std::string& out, const ShardOrder& order);
-ShardOrder TakeShardOrder(Decoder& in);
+  static constexpr uint8_t kTags[] = {19};
+  static void Fields(auto& self, auto& codec) {
+    codec(self.shard);
+    codec.ByPosition(self.what);
+  }
+};
 
 }  // namespace flotilla::node
 

@@ -4,6 +4,7 @@
 #include <string>
 #include <utility>
 
+#include "base/limit.h"
 #include "base/status_macros.h"
 #include "node/placement/removal_check.h"
 #include "node/placement/requested_step.h"
@@ -13,20 +14,20 @@ namespace flotilla::node {
 
 namespace {
 
-constexpr Duration kLookInterval = std::chrono::milliseconds(200);
+FLOTILLA_LIMIT(Duration, kLookInterval, 200ms, 50ms);
 // A look costs time for every shard, so a large cluster at rest gets fewer. The longest interval
 // still sees every window of the load.
 constexpr Duration kRestPerShard = std::chrono::microseconds(250);
-constexpr Duration kLongestRest = std::chrono::seconds(1);
+FLOTILLA_LIMIT(Duration, kLongestRest, 1s, 200ms);
 // The delay before an abandoned step is retried: the cause may persist.
-constexpr Duration kAvoidance = std::chrono::minutes(1);
+FLOTILLA_LIMIT(Duration, kAvoidance, 1min, 2s);
 // A leader that was moved because of load stays for this many load spans.
-constexpr int kSettledSpans = 20;
+FLOTILLA_LIMIT(int, kSettledSpans, 20, 10);
 // A shard whose load is still unknown after this many load spans causes a warning.
-constexpr int kUnmeasuredSpans = 10;
+FLOTILLA_LIMIT(int, kUnmeasuredSpans, 10, 2);
 // A transaction holds 256 operations (kv::Limits). That covers this many begins, this many ends,
 // and the deletion of one old record for each end.
-constexpr size_t kMaxNews = 60;
+FLOTILLA_LIMIT(size_t, kMaxNews, 60, 1);
 
 bool IsHandOver(const sharding::Step& step) {
   return std::holds_alternative<sharding::TransferLeader>(step);
@@ -76,7 +77,7 @@ kv::OperationRecord RecordOf(const sharding::Step& step, std::string_view cause,
   return record;
 }
 
-// Whether an operator requested the step after this node became the directory's leader. Uses wall
+// Whether an operator requested the step after this node became the metadata leader. Uses wall
 // clocks, so it is only for logging.
 bool IsYoung(const kv::OperationRecord& record, const ClusterReports& reports) {
   const Duration age = reports.wall_now - record.begun;
@@ -138,7 +139,7 @@ void Balancer::BeginAnew(MonoTime leading_since) {
 }
 
 absl::StatusOr<PlanBasis> Balancer::Basis(const ClusterReports& reports, uint32_t replicas) const {
-  const auto& operations = reports.directory.operations();
+  const auto& operations = reports.metadata.operations();
   const bool knows_all =
       std::all_of(operations.begin(), operations.end(), [this](const auto& each) {
         return each.second.has_ended() || under_way_.contains(ShardOf(each.second.step));
@@ -159,22 +160,22 @@ absl::StatusOr<kv::OperationRecord> Balancer::Asked(const sharding::Step& step,
     return absl::NotFoundError("there is no shard " + ToString(ShardOf(step)));
   }
   const sharding::ShardClaim& claim = shard->second.claim;
-  const kv::OperationRecord* const running = reports.directory.Running(shard->first);
+  const kv::OperationRecord* const running = reports.metadata.Running(shard->first);
   // Skip the check for a step that is already running: it has changed the state being checked.
   if (running == nullptr || running->step != step) {
-    FLOTILLA_RETURN_IF_ERROR(CheckRequestedStep(step, shard->second, reports.directory,
+    FLOTILLA_RETURN_IF_ERROR(CheckRequestedStep(step, shard->second, reports.metadata,
                                                 [&](NodeId node) { return IsUp(node, reports); }));
   }
   return RecordOf(step, kAskedFor, claim);
 }
 
 void Balancer::TakeUp(const ClusterReports& reports, const Shards& shards) {
-  DropEnded(reports.directory);
-  for (const auto& [id, record] : reports.directory.operations()) {
+  DropEnded(reports.metadata);
+  for (const auto& [id, record] : reports.metadata.operations()) {
     if (!record.has_ended()) TakeUp(record, reports, shards);
   }
   if (recording_) return;
-  // Drop the steps whose record the directory refused or failed to write.
+  // Drop the steps whose record the metadata shard refused or failed to write.
   std::erase_if(under_way_, [](const auto& each) {
     return each.second.operation.is_none() && !IsHandOver(each.second.step);
   });
@@ -211,13 +212,13 @@ void Balancer::TakeUp(const kv::OperationRecord& record, const ClusterReports& r
   }
 }
 
-void Balancer::DropEnded(const kv::Directory& directory) {
+void Balancer::DropEnded(const kv::Metadata& metadata) {
   std::erase_if(under_way_, [&](const auto& each) {
     const StepUnderWay& under_way = each.second;
     if (under_way.operation.is_none()) return false;
-    const auto record = directory.operations().find(under_way.operation);
-    if (record != directory.operations().end() && !record->second.has_ended()) return false;
-    const bool known = record != directory.operations().end();
+    const auto record = metadata.operations().find(under_way.operation);
+    if (record != metadata.operations().end() && !record->second.has_ended()) return false;
+    const bool known = record != metadata.operations().end();
     const kv::OperationState state = known ? record->second.state : kv::OperationState::kFailed;
     logger_.Info("step_ended", {{"operation", under_way.operation},
                                 {"step", ToString(under_way.step)},
@@ -247,7 +248,7 @@ bool Balancer::IsUp(NodeId node, const ClusterReports& reports) const {
 sharding::ClusterView Balancer::View(const ClusterReports& reports, const Shards& shards,
                                      uint32_t replicas) const {
   sharding::ClusterView view = ViewOf(reports, shards, under_way_, replicas, options_.down_after);
-  for (const auto& [id, record] : reports.directory.operations()) {
+  for (const auto& [id, record] : reports.metadata.operations()) {
     if (!WasCalledOff(record, reports.wall_now)) continue;
     if (auto* shard = FindIn(view, ShardOf(record.step))) RuleOut(record.step, *shard);
   }
@@ -263,7 +264,7 @@ sharding::ClusterView Balancer::View(const ClusterReports& reports, const Shards
 
 // Nobody reports the alarm while a shard changes its leader, so it is remembered for longer.
 void Balancer::NoteDivergent(const Shards& shards, MonoTime now) {
-  constexpr Duration kRemembered = std::chrono::minutes(1);
+  FLOTILLA_LIMIT(Duration, kRemembered, 1min, 5s);
   std::erase_if(divergent_, [now](const auto& alarm) { return now >= alarm.second; });
   for (const auto& [id, shard] : shards) {
     if (shard.divergent) divergent_[id] = now + kRemembered;
@@ -273,9 +274,9 @@ void Balancer::NoteDivergent(const Shards& shards, MonoTime now) {
 void Balancer::NoteUnmeasured(const ClusterReports& reports, const Shards& shards) {
   for (const auto& [id, shard] : shards) {
     const NodeId leader = shard.claim.leader.node;
-    // A leader that is down sends no load. The directory's own load comes from the nodes and is
-    // left out of balancing.
-    const bool is_awaited = id != kv::kDirectoryShard && !leader.is_none() && IsUp(leader, reports);
+    // A leader that is down sends no load. The metadata shard's own load comes from the nodes and
+    // is left out of balancing.
+    const bool is_awaited = id != kv::kMetadataShard && !leader.is_none() && IsUp(leader, reports);
     if (!is_awaited || loads_.Steady(id).has_value()) {
       unmeasured_.erase(id);
       continue;
@@ -295,7 +296,7 @@ uint64_t Balancer::SplitLoad(const sharding::ClusterView& view) const {
   uint64_t total = 0;
   for (const sharding::ShardView& shard : view.shards) {
     // Just after a split, the load of both halves is unknown.
-    total += loads_.Recent(shard.shard).value_or(shard.shard == kv::kDirectoryShard ? 0 : limit);
+    total += loads_.Recent(shard.shard).value_or(shard.shard == kv::kMetadataShard ? 0 : limit);
   }
   return std::max(limit, total / (3 * std::max<size_t>(view.nodes.size(), 1)));
 }
@@ -303,7 +304,7 @@ uint64_t Balancer::SplitLoad(const sharding::ClusterView& view) const {
 void Balancer::Weigh(sharding::ClusterView& view) const {
   const uint64_t limit = SplitLoad(view);
   for (sharding::ShardView& shard : view.shards) {
-    if (shard.shard == kv::kDirectoryShard) continue;
+    if (shard.shard == kv::kMetadataShard) continue;
     if (limit > 0 && loads_.Recent(shard.shard).value_or(0) > limit) {
       shard.divisible_load = loads_.Divisible(shard.shard);
       shard.samples = loads_.Samples(shard.shard);
@@ -408,7 +409,8 @@ void Balancer::OnRecorded(bool ok) {
   recording_ = false;
   next_look_ = {};  // act on the recorded steps at once
   if (ok) return;
-  // The directory will show whether the write took effect. Until then, keep checking the steps.
+  // The metadata shard will show whether the write took effect. Until then, keep checking the
+  // steps.
   for (auto& [shard, under_way] : under_way_) under_way.ending = false;
 }
 
@@ -417,8 +419,9 @@ void Balancer::SendOrders(const ClusterReports& reports, const Shards& shards, u
   for (const auto& [id, under_way] : under_way_) {
     const auto shard = shards.find(id);
     if (shard == shards.end()) continue;
-    // A hand-over of the directory would lose the record of the steps that were planned with it.
-    if (id == kv::kDirectoryShard && IsHandOver(under_way.step) && recording_) continue;
+    // A hand-over of the metadata shard would lose the record of the steps that were planned with
+    // it.
+    if (id == kv::kMetadataShard && IsHandOver(under_way.step) && recording_) continue;
     // A step that has ended may still be waiting for its turn to be recorded.
     if (EndOf(under_way, &shard->second, reports.now, is_up).has_value()) continue;
     if (!CheckRemoval(under_way, shard->second, reports, replicas, options_.down_after).is_safe) {
@@ -430,9 +433,9 @@ void Balancer::SendOrders(const ClusterReports& reports, const Shards& shards, u
 }
 
 void Balancer::ForgetNodes(const ClusterReports& reports, const Shards& shards) {
-  // The directory itself may need the node.
-  if (!shards.contains(kv::kDirectoryShard)) return;
-  for (const auto& [node, record] : reports.directory.nodes()) {
+  // The metadata shard itself may need the node.
+  if (!shards.contains(kv::kMetadataShard)) return;
+  for (const auto& [node, record] : reports.metadata.nodes()) {
     if (record.duty != sharding::NodeDuty::kLeave) continue;
     if (SilenceOf(node, reports) <= options_.gone_after) continue;
     const bool empty = std::none_of(shards.begin(), shards.end(), [id = node](const auto& shard) {

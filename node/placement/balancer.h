@@ -1,13 +1,13 @@
-// Executes the planner's plans on the node that leads the directory. It inspects the cluster,
+// Executes the planner's plans on the node that leads the metadata shard. It inspects the cluster,
 // starts the most urgent steps, and resends the next order to each shard's leader until the
 // leader's reports show that the step is done.
 //
 //   planned --> its record is being written --> under way --> its end is being written --> gone
 //
-// Every step except a leadership transfer is an operation: the directory records it from before the
-// first order until it has ended. The directory is the authority on what is running. A new leader
-// resumes the operations it finds there, and a leader that failed to record a begin or an end reads
-// the directory again.
+// Every step except a leadership transfer is an operation: the metadata shard records it from
+// before the first order until it has ended. The metadata shard is the CA on what is running. A new
+// leader resumes the operations it finds there, and a leader that failed to record a begin or an
+// end reads the metadata shard again.
 #ifndef FLOTILLA_NODE_PLACEMENT_BALANCER_H_
 #define FLOTILLA_NODE_PLACEMENT_BALANCER_H_
 
@@ -21,8 +21,9 @@
 
 #include "absl/status/statusor.h"
 #include "base/lifetime.h"
+#include "base/limit.h"
 #include "base/logger.h"
-#include "kv/directory/directory.h"
+#include "kv/metadata/metadata.h"
 #include "node/peer/shard_order.h"
 #include "node/placement/cluster_watch.h"
 #include "node/placement/load_watch.h"
@@ -33,7 +34,7 @@
 namespace flotilla::node {
 
 // The planner avoids the step of a cancelled operation for this long.
-inline constexpr Duration kCancelledFor = std::chrono::minutes(10);
+FLOTILLA_LIMIT(Duration, kCancelledFor, 10min, 5s);
 
 struct BalancerOptions {
   sharding::PlannerOptions planner;
@@ -54,7 +55,8 @@ class Balancer {
  public:
   struct Port {
     std::function<void(NodeId leader, const ShardOrder& order)> send;
-    // Records begun and ended operations in the directory. `done` reports whether they are durable.
+    // Records begun and ended operations in the metadata shard. `done` reports whether they are
+    // durable.
     std::function<void(kv::OperationNews news, std::function<void(bool ok)> done)> record;
     // Called when a leaving node has lost its last replica and has gone silent.
     std::function<void(NodeId node)> forget;
@@ -65,11 +67,11 @@ class Balancer {
 
   // Replaces the options, except for `load_span`.
   void Configure(const BalancerOptions& options) { options_ = options; }
-  // Call on every tick while this node leads the directory and has loaded it. `replicas` is the
-  // replication factor.
+  // Call on every tick while this node leads the metadata shard and has loaded it. `replicas` is
+  // the replication factor.
   void Tick(const ClusterReports& reports, uint32_t replicas);
-  // Call when the directory is unloaded: leadership was lost, or a write had an unknown outcome and
-  // the directory is being reloaded.
+  // Call when the metadata shard is unloaded: leadership was lost, or a write had an unknown
+  // outcome and the metadata shard is being reloaded.
   void Forget();
 
   // Returns the input for a preview of the whole plan, without starting any step. kUnavailable
@@ -91,11 +93,11 @@ class Balancer {
   }
   // Resets the per-leadership state if `leading_since` has changed.
   void BeginAnew(MonoTime leading_since);
-  // Syncs `under_way_` with the running and ended operations in the directory.
+  // Syncs `under_way_` with the running and ended operations in the metadata shard.
   void TakeUp(const ClusterReports& reports, const Shards& shards);
   void TakeUp(const kv::OperationRecord& record, const ClusterReports& reports,
               const Shards& shards);
-  void DropEnded(const kv::Directory& directory);
+  void DropEnded(const kv::Metadata& metadata);
   void Measure(const Shards& shards, MonoTime now);
   void EndSteps(const ClusterReports& reports, const Shards& shards, uint32_t replicas);
   void End(ShardId shard, StepUnderWay& under_way, StepEnd end, MonoTime now);
@@ -128,7 +130,7 @@ class Balancer {
   bool recording_ = false;
   // Failed placements, and when each may be retried. Every pass drops the expired entries.
   std::map<std::pair<ShardId, NodeId>, MonoTime> avoided_;
-  // When this node became the directory's leader. The state below covers only that leadership.
+  // When this node became the metadata leader. The state below covers only that leadership.
   MonoTime leading_since_;
   LoadWatch loads_;
   // Shards whose load is expected but still unknown, and when to log the one warning for each.

@@ -20,7 +20,7 @@ bool IsSettling(NodeId node, const ClusterReports& reports, Duration down_after)
 
 std::vector<sharding::NodeView> NodesOf(const ClusterReports& reports, Duration down_after) {
   std::vector<sharding::NodeView> nodes;
-  for (const auto& [node, record] : reports.directory.nodes()) {
+  for (const auto& [node, record] : reports.metadata.nodes()) {
     sharding::NodeView view{.node = node, .zone = record.zone, .weight = record.weight};
     view.host = record.host;
     if (const std::optional<Duration> downtime = DowntimeOf(node, reports, down_after)) {
@@ -44,7 +44,7 @@ std::vector<sharding::NodeView> NodesOf(const ClusterReports& reports, Duration 
 sharding::ShardView ShardOf(const ShardReport& shard) {
   const sharding::ShardClaim& claim = shard.claim;
   sharding::ShardView view{.shard = claim.descriptor.shard,
-                           .arc = claim.descriptor.arc,
+                           .slot_range = claim.descriptor.slot_range,
                            .bytes = claim.counters.bytes,
                            .leader = claim.leader.node,
                            .divergent = shard.divergent};
@@ -91,7 +91,7 @@ void CountAsDone(const sharding::Step& step, sharding::ShardView& view) {
 
 std::map<ShardId, ShardReport> ShardsIn(const ClusterReports& reports) {
   std::map<ShardId, ShardReport> shards;
-  for (const auto& [shard, known] : reports.directory.shards().shards()) {
+  for (const auto& [shard, known] : reports.metadata.shards().shards()) {
     shards[shard].claim = known.claim;
   }
   for (const auto& [node, heard] : reports.heard) {
@@ -107,7 +107,7 @@ std::map<ShardId, ShardReport> ShardsIn(const ClusterReports& reports) {
       shard->second.divergent = said.divergent;
     }
   }
-  if (reports.directory_shard.has_value()) shards[kv::kDirectoryShard] = *reports.directory_shard;
+  if (reports.directory_shard.has_value()) shards[kv::kMetadataShard] = *reports.directory_shard;
   return shards;
 }
 
@@ -131,12 +131,12 @@ sharding::ClusterView ViewOf(const ClusterReports& reports,
                              const std::map<ShardId, StepUnderWay>& under_way, uint32_t replicas,
                              Duration down_after) {
   sharding::ClusterView view{
-      .rules = {.replicas = replicas, .leader_zone = reports.directory.settings().leader_zone},
+      .rules = {.replicas = replicas, .leader_zone = reports.metadata.settings().leader_zone},
       .nodes = NodesOf(reports, down_after),
       .shards = {}};
   for (const auto& [shard, report] : shards) {
     view.shards.push_back(ShardOf(report));
-    if (shard == kv::kDirectoryShard) view.shards.back().wanted = reports.directory_replicas;
+    if (shard == kv::kMetadataShard) view.shards.back().wanted = reports.metadata_replicas;
     const auto step = under_way.find(shard);
     if (step == under_way.end()) continue;
     if (step->second.cancelled.has_value()) {

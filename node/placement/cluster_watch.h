@@ -1,5 +1,5 @@
-// What the directory's leader sees of the cluster, as the planner wants it: the durable directory,
-// and what the nodes have said since this node leads it.
+// What the metadata leader sees of the cluster, as the planner wants it: the durable metadata
+// shard, and what the nodes have said since this node leads it.
 #ifndef FLOTILLA_NODE_PLACEMENT_CLUSTER_WATCH_H_
 #define FLOTILLA_NODE_PLACEMENT_CLUSTER_WATCH_H_
 
@@ -8,8 +8,8 @@
 #include <vector>
 
 #include "base/clock.h"
-#include "kv/directory/directory.h"
-#include "node/placement/directory_keeper.h"
+#include "kv/metadata/metadata.h"
+#include "node/placement/metadata_keeper.h"
 #include "node/placement/plan_progress.h"
 #include "sharding/planner/cluster_view.h"
 
@@ -17,23 +17,23 @@ namespace flotilla::node {
 
 // The reports at one moment. The referenced objects must outlive this.
 struct ClusterReports {
-  const kv::Directory& directory;
-  const std::map<NodeId, DirectoryKeeper::Heard>& heard;
+  const kv::Metadata& metadata;
+  const std::map<NodeId, MetadataKeeper::Heard>& heard;
   MonoTime leading_since;
   MonoTime now;
-  // The directory's own group, which no map lists.
+  // The metadata shard's own group, which no map lists.
   std::optional<ShardReport> directory_shard;
   // For the records of operations.
   WallTime wall_now{};
   // Since when this node has been connected to each other one. One that it is not connected to
   // counts as connected just now.
   std::map<NodeId, MonoTime> connected_since{};
-  // How many replicas the directory is to have.
-  uint32_t directory_replicas = kv::kDirectoryReplicas;
+  // How many replicas the metadata shard is to have.
+  uint32_t metadata_replicas = kv::kMetadataReplicas;
 };
 
-// All shards, the directory's among them: what the directory knows of each, with the counters and
-// the learners' progress that its leader reported last.
+// All shards, the metadata shard's among them: what the metadata shard knows of each, with the
+// counters and the learners' progress that its leader reported last.
 std::map<ShardId, ShardReport> ShardsIn(const ClusterReports& reports);
 
 // For how long a node has been silent.

@@ -34,7 +34,8 @@ void LoadWatch::Note(const std::map<ShardId, ShardReport>& shards, MonoTime now)
 void LoadWatch::Note(const ShardReport& shard, Measured& measured, MonoTime now) const {
   const sharding::ShardClaim& claim = shard.claim;
   // A half of a shard that was split has about half of the load: how much, is yet to be measured.
-  if (!(claim.descriptor.arc == measured.arc)) measured = {.arc = claim.descriptor.arc};
+  if (!(claim.descriptor.slot_range == measured.slot_range))
+    measured = {.slot_range = claim.descriptor.slot_range};
   std::erase_if(measured.recent, [&](const Reading& reading) { return now - reading.at >= span_; });
   if (claim.leader.term != measured.term || claim.descriptor.version != measured.shard_version) {
     measured.term = claim.leader.term;

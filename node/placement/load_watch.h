@@ -1,4 +1,4 @@
-// Tracks each shard's load from its leader's reports. The directory's leader smooths the readings,
+// Tracks each shard's load from its leader's reports. The metadata leader smooths the readings,
 // because a single window is noisy, and drops them when it loses leadership.
 //
 // There are two averages. A split is permanent and needed soon, so it uses the mean over one span,
@@ -15,7 +15,7 @@
 
 #include "base/clock.h"
 #include "base/ids.h"
-#include "node/peer/directory_messages.h"
+#include "node/peer/metadata_messages.h"
 #include "sharding/planner/cluster_view.h"
 
 namespace flotilla::node {
@@ -28,8 +28,8 @@ class LoadWatch {
   void Note(const std::map<ShardId, ShardReport>& shards, MonoTime now);
   void Forget() { shards_.clear(); }
 
-  // Requests per second. nullopt until the shard, with the arc that it has now, was measured for
-  // most of the last span.
+  // Requests per second. nullopt until the shard, with the slot range that it has now, was measured
+  // for most of the last span.
   std::optional<uint64_t> Recent(ShardId shard) const;
   // The part of Recent that is single-slot requests. Only sampled load counts.
   uint64_t Divisible(ShardId shard) const;
@@ -45,7 +45,7 @@ class LoadWatch {
     LoadSample sample;
   };
   struct Measured {
-    sharding::Arc arc;
+    sharding::SlotRange slot_range;
     uint64_t shard_version = 0;
     Term term;
     uint64_t window = 0;         // the last one that was counted, of this term and version

@@ -54,13 +54,13 @@ std::vector<PlanPreview::NodeTotal> TotalsOf(const sharding::ClusterView& view,
 
 }  // namespace
 
-absl::StatusOr<kv::Directory> WithDuties(kv::Directory directory,
-                                         std::span<const DutyChange> changes) {
-  kv::DirectoryChange change;
+absl::StatusOr<kv::Metadata> WithDuties(kv::Metadata metadata,
+                                        std::span<const DutyChange> changes) {
+  kv::MetadataChange change;
   std::set<NodeId> changed;
   for (const DutyChange& wanted : changes) {
-    const auto known = directory.nodes().find(wanted.node);
-    if (known == directory.nodes().end()) {
+    const auto known = metadata.nodes().find(wanted.node);
+    if (known == metadata.nodes().end()) {
       return absl::NotFoundError("the cluster has no node " + ToString(wanted.node));
     }
     if (!changed.insert(wanted.node).second) {
@@ -69,8 +69,8 @@ absl::StatusOr<kv::Directory> WithDuties(kv::Directory directory,
     change.nodes.push_back(known->second);
     change.nodes.back().duty = wanted.duty;
   }
-  if (absl::Status applied = directory.Apply(change); !applied.ok()) return applied;
-  return directory;
+  if (absl::Status applied = metadata.Apply(change); !applied.ok()) return applied;
+  return metadata;
 }
 
 PlanBasis BasisOf(sharding::ClusterView view, const std::map<ShardId, StepUnderWay>& under_way) {

@@ -10,7 +10,7 @@
 
 #include "absl/status/statusor.h"
 #include "base/ids.h"
-#include "kv/directory/directory.h"
+#include "kv/metadata/metadata.h"
 #include "node/api/plan_preview.h"
 #include "node/placement/plan_progress.h"
 #include "sharding/planner/cluster_view.h"
@@ -18,10 +18,9 @@
 
 namespace flotilla::node {
 
-// Returns the directory as if an operator had changed these duties. kNotFound: the cluster has no
-// such node. kInvalidArgument: a node is named twice.
-absl::StatusOr<kv::Directory> WithDuties(kv::Directory directory,
-                                         std::span<const DutyChange> changes);
+// Returns the metadata as if an operator had changed these duties. kNotFound: the cluster has
+// no such node. kInvalidArgument: a node is named twice.
+absl::StatusOr<kv::Metadata> WithDuties(kv::Metadata metadata, std::span<const DutyChange> changes);
 
 struct PlanBasis {
   sharding::ClusterView view;

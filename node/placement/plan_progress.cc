@@ -144,7 +144,7 @@ struct Done {
   bool operator()(const TransferLeader& transfer) const { return shard.leader.node == transfer.to; }
   bool operator()(const SplitShard& split) const {
     return shard.descriptor.version > under_way.shard_version &&
-           !shard.descriptor.arc.IsCutBy(split.at);
+           !shard.descriptor.slot_range.IsCutBy(split.at);
   }
 };
 
@@ -210,7 +210,7 @@ bool IsOvertaken(const StepUnderWay& under_way, const ShardClaim& shard) {
   }
   if (const auto* split = std::get_if<SplitShard>(&under_way.step)) {
     return shard.descriptor.version > under_way.shard_version &&
-           shard.descriptor.arc.IsCutBy(split->at);
+           shard.descriptor.slot_range.IsCutBy(split->at);
   }
   const auto* move = std::get_if<MoveReplica>(&under_way.step);
   // Once the new replica votes, the old one is surplus, unless another voter has left meanwhile.

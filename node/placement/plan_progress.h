@@ -1,6 +1,6 @@
 // Executes a step of the planner. The next order follows from the shard's current report, with no
-// memory of earlier orders. So orders may get lost, and any leader of the directory can continue
-// where another stopped.
+// memory of earlier orders. So orders may get lost, and any leader of the metadata shard can
+// continue where another stopped.
 #ifndef FLOTILLA_NODE_PLACEMENT_PLAN_PROGRESS_H_
 #define FLOTILLA_NODE_PLACEMENT_PLAN_PROGRESS_H_
 
@@ -8,16 +8,16 @@
 
 #include "absl/functional/function_ref.h"
 #include "base/clock.h"
-#include "kv/directory/operation_record.h"
+#include "kv/metadata/operation_record.h"
 #include "node/api/transfer_meter.h"
-#include "node/peer/directory_messages.h"
+#include "node/peer/metadata_messages.h"
 #include "node/peer/shard_order.h"
 #include "sharding/plan_step.h"
 
 namespace flotilla::node {
 
-// When this leader of the directory began to undo a step, and the shard's configuration at that
-// time. Orders still in flight are for that configuration or an earlier one.
+// When this leader of the metadata shard began to undo a step, and the shard's configuration at
+// that time. Orders still in flight are for that configuration or an earlier one.
 struct Cancelled {
   MonoTime at;
   LogIndex configuration;
@@ -26,7 +26,7 @@ struct Cancelled {
 // A step that has begun.
 struct StepUnderWay {
   sharding::Step step;
-  MonoTime begun;              // or taken up, by this leader of the directory
+  MonoTime begun;              // or taken up, by this leader of the metadata shard
   MonoTime advanced_at;        // when it last made progress
   uint64_t shard_version = 0;  // at the step's start, like the next two
   LogIndex configuration;
@@ -34,7 +34,7 @@ struct StepUnderWay {
   ShardId child;  // of a split
   // An operator has chosen the step, and not the planner.
   bool requested = false;
-  // The step's record in the directory. None for a leadership transfer, or until the record is
+  // The step's record in the metadata shard. None for a leadership transfer, or until the record is
   // durable.
   kv::OperationId operation;
   std::optional<Cancelled> cancelled;
@@ -48,7 +48,7 @@ struct StepUnderWay {
 // caught up, all count as such.
 bool KeepsUp(NodeId voter, const ShardReport& shard);
 
-// Orders may be sent only after the directory has recorded the step and before the step ends.
+// Orders may be sent only after the metadata shard has recorded the step and before the step ends.
 bool MayOrder(const StepUnderWay& under_way);
 
 bool IsDone(const StepUnderWay& under_way, const sharding::ShardClaim& shard);

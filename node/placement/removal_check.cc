@@ -25,12 +25,12 @@ RemovalVerdict CheckRemoval(const StepUnderWay& under_way, const ShardReport& sh
   if (members.joint || removed == nullptr || removed->role != sharding::ReplicaRole::kVoter) {
     return {.is_safe = true};
   }
-  const bool is_directory = removal->shard == kv::kDirectoryShard;
-  if (CountVoters(shard.claim) <= (is_directory ? reports.directory_replicas : replicas)) {
+  const bool is_metadata = removal->shard == kv::kMetadataShard;
+  if (CountVoters(shard.claim) <= (is_metadata ? reports.metadata_replicas : replicas)) {
     return Abandoned("the shard needs all its voters now");
   }
   const auto is_down = [&](NodeId node) {
-    return !reports.directory.nodes().contains(node) ||
+    return !reports.metadata.nodes().contains(node) ||
            DowntimeOf(node, reports, down_after).has_value();
   };
   if (is_down(removal->from)) return {.is_safe = true};

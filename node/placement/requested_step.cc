@@ -20,11 +20,11 @@ bool IsLearner(NodeId node, const ShardClaim& shard) {
 }
 
 absl::Status CheckHost(const sharding::NodeRecord& to, NodeId from, const ShardClaim& shard,
-                       const kv::Directory& directory) {
+                       const kv::Metadata& metadata) {
   if (to.host.empty()) return absl::OkStatus();
   for (const sharding::ReplicaPlace& place : shard.configuration.replicas) {
-    const auto other = directory.nodes().find(place.node);
-    if (place.node == from || place.node == to.node || other == directory.nodes().end()) continue;
+    const auto other = metadata.nodes().find(place.node);
+    if (place.node == from || place.node == to.node || other == metadata.nodes().end()) continue;
     if (other->second.host != to.host) continue;
     return absl::FailedPreconditionError(Name(to.node) + " shares its host with " +
                                          Name(place.node) + ", which has a replica of the shard");
@@ -34,15 +34,15 @@ absl::Status CheckHost(const sharding::NodeRecord& to, NodeId from, const ShardC
 
 // `from` is none unless the new replica replaces another.
 absl::Status CheckTarget(NodeId to, NodeId from, const ShardClaim& shard,
-                         const kv::Directory& directory, absl::FunctionRef<bool(NodeId)> is_up) {
-  const auto known = directory.nodes().find(to);
-  if (known == directory.nodes().end() || !is_up(to)) {
+                         const kv::Metadata& metadata, absl::FunctionRef<bool(NodeId)> is_up) {
+  const auto known = metadata.nodes().find(to);
+  if (known == metadata.nodes().end() || !is_up(to)) {
     return absl::NotFoundError(Name(to) + " does not answer, or is not of this cluster");
   }
   if (known->second.duty != sharding::NodeDuty::kServe) {
     return absl::FailedPreconditionError(Name(to) + " is to be emptied");
   }
-  FLOTILLA_RETURN_IF_ERROR(CheckHost(known->second, from, shard, directory));
+  FLOTILLA_RETURN_IF_ERROR(CheckHost(known->second, from, shard, metadata));
   const sharding::ReplicaPlace* const there = shard.configuration.On(to);
   if (there == nullptr || there->role == ReplicaRole::kLearner) return absl::OkStatus();
   return absl::FailedPreconditionError(Name(to) + " has a replica of the shard already");
@@ -76,7 +76,7 @@ absl::Status CheckRest(NodeId from, const ShardReport& shard,
 struct Check {
   const ShardReport& report;
   const ShardClaim& shard;
-  const kv::Directory& directory;
+  const kv::Metadata& metadata;
   absl::FunctionRef<bool(NodeId)> is_up;
 
   absl::Status operator()(const sharding::MoveReplica& move) const {
@@ -88,10 +88,10 @@ struct Check {
     if (IsLearner(move.from, shard)) {
       return absl::FailedPreconditionError(Name(move.from) + " has no vote in the shard yet");
     }
-    return CheckTarget(move.to, move.from, shard, directory, is_up);
+    return CheckTarget(move.to, move.from, shard, metadata, is_up);
   }
   absl::Status operator()(const sharding::AddReplica& add) const {
-    return CheckTarget(add.to, NodeId(), shard, directory, is_up);
+    return CheckTarget(add.to, NodeId(), shard, metadata, is_up);
   }
   absl::Status operator()(const sharding::RemoveReplica& remove) const {
     FLOTILLA_RETURN_IF_ERROR(CheckSource(remove.from, shard));
@@ -101,26 +101,26 @@ struct Check {
     return absl::InvalidArgumentError("a hand-over of leadership is no operation");
   }
   absl::Status operator()(const sharding::SplitShard& split) const {
-    if (split.shard == kv::kDirectoryShard) {
+    if (split.shard == kv::kMetadataShard) {
       return absl::InvalidArgumentError("the metadata shard cannot be split");
     }
-    const sharding::Arc& arc = shard.descriptor.arc;
-    if (arc.IsCutBy(split.at)) return absl::OkStatus();
-    return absl::InvalidArgumentError("slot " + std::to_string(split.at.value) +
-                                      " does not cut slots " + std::to_string(arc.first.value) +
-                                      " to " + std::to_string(arc.last.value));
+    const sharding::SlotRange& slot_range = shard.descriptor.slot_range;
+    if (slot_range.IsCutBy(split.at)) return absl::OkStatus();
+    return absl::InvalidArgumentError(
+        "slot " + std::to_string(split.at.value) + " does not cut slots " +
+        std::to_string(slot_range.first.value) + " to " + std::to_string(slot_range.last.value));
   }
 };
 
 }  // namespace
 
 absl::Status CheckRequestedStep(const sharding::Step& step, const ShardReport& shard,
-                                const kv::Directory& directory,
+                                const kv::Metadata& metadata,
                                 absl::FunctionRef<bool(NodeId)> is_up) {
   if (shard.claim.configuration.joint) {
     return absl::UnavailableError("the shard's members are being changed");
   }
-  return std::visit(Check{shard, shard.claim, directory, is_up}, step);
+  return std::visit(Check{shard, shard.claim, metadata, is_up}, step);
 }
 
 }  // namespace flotilla::node

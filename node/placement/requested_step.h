@@ -8,8 +8,8 @@
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "base/ids.h"
-#include "kv/directory/directory.h"
-#include "node/peer/directory_messages.h"
+#include "kv/metadata/metadata.h"
+#include "node/peer/metadata_messages.h"
 #include "sharding/plan_step.h"
 
 namespace flotilla::node {
@@ -22,7 +22,7 @@ inline constexpr std::string_view kAskedFor = "asked for";
 // kFailedPrecondition: the step would be a no-op, remove an absent replica, add one to a draining
 // node, or cost the shard its majority. kUnavailable: another change of the shard is in progress.
 absl::Status CheckRequestedStep(const sharding::Step& step, const ShardReport& shard,
-                                const kv::Directory& directory,
+                                const kv::Metadata& metadata,
                                 absl::FunctionRef<bool(NodeId)> is_up);
 
 }  // namespace flotilla::node

@@ -1,5 +1,7 @@
 #include "node/placement/step_end.h"
 
+#include "base/limit.h"
+
 namespace flotilla::node {
 
 namespace {
@@ -7,15 +9,15 @@ namespace {
 using kv::OperationState;
 
 // A leadership transfer completes within an election timeout, or fails because the target lags.
-constexpr Duration kHandOverLimit = std::chrono::seconds(10);
+FLOTILLA_LIMIT(Duration, kHandOverLimit, 10s, 2s);
 // The timeout for a majority to flush and for the leader to report the split.
-constexpr Duration kSplitLimit = std::chrono::minutes(2);
+FLOTILLA_LIMIT(Duration, kSplitLimit, 2min, 5s);
 // The timeout for removing a replica, including the leader's search for a successor.
-constexpr Duration kRemovalLimit = std::chrono::minutes(10);
+FLOTILLA_LIMIT(Duration, kRemovalLimit, 10min, 10s);
 // The timeout for a new replica to make any progress.
-constexpr Duration kMoveLimit = std::chrono::hours(1);
+FLOTILLA_LIMIT(Duration, kMoveLimit, 1h, 30s);
 // The timeout for a rollback.
-constexpr Duration kUndoLimit = std::chrono::minutes(10);
+FLOTILLA_LIMIT(Duration, kUndoLimit, 10min, 10s);
 
 Duration LimitOf(const sharding::Step& step) {
   if (std::holds_alternative<sharding::TransferLeader>(step)) return kHandOverLimit;

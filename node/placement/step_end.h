@@ -8,7 +8,7 @@
 
 #include "absl/functional/function_ref.h"
 #include "base/clock.h"
-#include "kv/directory/operation_record.h"
+#include "kv/metadata/operation_record.h"
 #include "node/placement/plan_progress.h"
 
 namespace flotilla::node {

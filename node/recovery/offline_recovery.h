@@ -1,4 +1,4 @@
-// Brings back the shards that have lost their majority, from the folders of stopped nodes
+// Brings back the shards that have lost their majority, from the directories of stopped nodes
 // (docs/disaster-recovery.md, decision 32). Everything blocks; one thread.
 #ifndef FLOTILLA_NODE_RECOVERY_OFFLINE_RECOVERY_H_
 #define FLOTILLA_NODE_RECOVERY_OFFLINE_RECOVERY_H_
@@ -12,7 +12,7 @@
 #include "absl/status/statusor.h"
 #include "node/recovery/open_txns.h"
 #include "node/recovery/recovery_plan.h"
-#include "node/recovery/stopped_folder.h"
+#include "node/recovery/stopped_dir.h"
 #include "node/recovery/survey.h"
 
 namespace flotilla::node {
@@ -22,21 +22,21 @@ class OfflineRecovery {
   // Hears in words what is being done.
   using OnProgress = std::function<void(const std::string&)>;
 
-  // Locks and reads the folders, and makes the plan. It changes no replica.
+  // Locks and reads the directories, and makes the plan. It changes no replica.
   //
-  // `surveys` is empty if the folders are all that survives. Otherwise it covers every survivor,
-  // these folders included. A folder in the middle of a recovery brings its own surveys.
-  // kFailedPrecondition: a folder is in use, or differs from its survey.
-  static absl::StatusOr<OfflineRecovery> Prepare(const std::vector<FolderPlace>& folders,
+  // `surveys` is empty if the directories are all that survives. Otherwise it covers every
+  // survivor, these directories included. A directory in the middle of a recovery brings its own
+  // surveys. kFailedPrecondition: a directory is in use, or differs from its survey.
+  static absl::StatusOr<OfflineRecovery> Prepare(const std::vector<DirPlace>& dirs,
                                                  std::vector<NodeSurvey> surveys,
                                                  OnProgress on_progress);
 
   const RecoveryPlan& plan() const { return plan_; }
   const std::vector<NodeSurvey>& surveys() const { return surveys_; }
-  // The survivors whose folders are on other machines.
+  // The survivors whose directories are on other machines.
   std::set<NodeId> Elsewhere() const;
 
-  // Carries out the folders' part of the plan, once. After a crash or an error, a folder is
+  // Carries out the directories' part of the plan, once. After a crash or an error, a directory is
   // unchanged, finished, or refuses to start until Prepare and Apply have run again.
   absl::Status Apply();
   // Of the shards that Apply has revived. A survey cannot tell, because it applies no writes.
@@ -47,12 +47,12 @@ class OfflineRecovery {
 
   absl::Status AdoptPendingSurveys();
   absl::Status Survey();
-  absl::Status CheckMatchesSurvey(StoppedFolder& folder) const;
-  absl::StatusOr<NodeSurvey> SurveyOf(StoppedFolder& folder) const;
-  absl::Status Rewrite(StoppedFolder& folder);
+  absl::Status CheckMatchesSurvey(StoppedDir& dir) const;
+  absl::StatusOr<NodeSurvey> SurveyOf(StoppedDir& dir) const;
+  absl::Status Rewrite(StoppedDir& dir);
 
   OnProgress on_progress_;
-  std::vector<std::unique_ptr<StoppedFolder>> folders_;
+  std::vector<std::unique_ptr<StoppedDir>> dirs_;
   std::set<NodeId> pending_;  // whose recovery was interrupted
   std::vector<NodeSurvey> surveys_;
   RecoveryPlan plan_;

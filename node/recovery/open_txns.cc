@@ -6,19 +6,20 @@
 namespace flotilla::node {
 
 std::vector<OpenTxn> OpenTxnsIn(const kv::AppliedState& state) {
-  const sharding::Arc& arc = state.descriptor.arc;
+  const sharding::SlotRange& slot_range = state.descriptor.slot_range;
   std::map<kv::TxnId, OpenTxn> by_id;
   const auto note = [&](const kv::TxnId& id) -> OpenTxn& {
     return by_id.try_emplace(id, OpenTxn{state.descriptor.shard, id}).first->second;
   };
   for (const auto& record : state.txns.records) {
-    if (!arc.Contains(record->id.home)) continue;
+    if (!slot_range.Contains(record->id.home)) continue;
     note(record->id).outcome =
         record->is_committed() ? OpenTxn::Outcome::kCommit : OpenTxn::Outcome::kAbort;
   }
   for (const auto& part : state.txns.parts) {
     for (const kv::KeyLock& lock : part->keys) {
-      if (lock.has_intent && arc.Contains(lock.slot)) note(part->id).keys.push_back(lock.key);
+      if (lock.has_intent && slot_range.Contains(lock.slot))
+        note(part->id).keys.push_back(lock.key);
     }
   }
   std::vector<OpenTxn> open;

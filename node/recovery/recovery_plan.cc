@@ -9,9 +9,9 @@
 #include "base/coding.h"
 #include "base/crc32c.h"
 #include "base/status_macros.h"
-#include "kv/directory/directory.h"
+#include "kv/metadata/metadata.h"
 #include "node/recovery/survivors.h"
-#include "node/replica/replica_start.h"
+#include "node/replica/start/replica_start.h"
 #include "node/state/recovery_marks.h"
 
 namespace flotilla::node {
@@ -19,13 +19,13 @@ namespace flotilla::node {
 namespace {
 
 using Fate = ShardPlan::Fate;
-using sharding::Arc;
 using sharding::ShardDescriptor;
 using sharding::Slot;
+using sharding::SlotRange;
 
-// The leap of terms, replica ids and versions of arcs, which grow slowly.
+// The leap of terms, replica ids and versions of slot ranges, which grow slowly.
 constexpr uint64_t kSmallLeap = 1'000'000;
-// The directory may have promised the next few shard ids to splits.
+// The metadata shard may have promised the next few shard ids to splits.
 constexpr uint64_t kShardIdLeap = 1'000;
 
 struct Highest {
@@ -44,7 +44,7 @@ struct Highest {
     replica = std::max({replica, survey.replica, survey.configuration.next_replica_id});
   }
   void Raise(const ShardDescriptor& descriptor) {
-    if (descriptor.shard == kv::kDirectoryShard) return;
+    if (descriptor.shard == kv::kMetadataShard) return;
     shard = std::max(shard, descriptor.shard);
     version = std::max(version, descriptor.version);
   }
@@ -62,7 +62,7 @@ Highest HighestIn(std::span<const NodeSurvey> surveys) {
     for (const auto& [shard, replica] : survey.replicas) highest.Raise(replica);
     for (const sharding::ShardClaim& claim : survey.mentioned) highest.Raise(claim);
     for (const auto& [shard, lowest] : survey.lowest_allowed) {
-      highest.Raise(ShardDescriptor{.shard = shard, .arc = {}});
+      highest.Raise(ShardDescriptor{.shard = shard, .slot_range = {}});
       highest.replica = std::max(highest.replica, lowest);
     }
   }
@@ -82,8 +82,8 @@ class Planner {
   }
 
   RecoveryPlan Plan() && {
-    for (const ShardDescriptor& shard : DivideRing()) Decide(shard);
-    Decide({.shard = kv::kDirectoryShard, .arc = {}});
+    for (const ShardDescriptor& shard : DivideSlots()) Decide(shard);
+    Decide({.shard = kv::kMetadataShard, .slot_range = {}});
     std::string nodes;
     for (const NodeId node : plan_.survivors) PutVarint(nodes, node.value());
     plan_.former_cluster = surveys_.front().cluster;
@@ -95,16 +95,16 @@ class Planner {
   }
 
  private:
-  // A split leaves the first slot with the parent and only narrows its arc. So a first slot names a
-  // shard for life, and the narrowest known arc is the newest.
+  // A split leaves the first slot with the parent and only narrows its slot range. So a first slot
+  // names a shard for life, and the narrowest known slot range is the newest.
   std::map<Slot, ShardDescriptor> KnownShards() const {
     std::map<Slot, ShardDescriptor> known;
     const auto learn = [&known](const ShardDescriptor& shard) {
-      ShardDescriptor& there = known.try_emplace(shard.arc.first, shard).first->second;
-      there.arc.last = std::min(there.arc.last, shard.arc.last);
+      ShardDescriptor& there = known.try_emplace(shard.slot_range.first, shard).first->second;
+      there.slot_range.last = std::min(there.slot_range.last, shard.slot_range.last);
     };
     for (const auto& [shard, best] : survivors_.most_advanced()) {
-      if (shard == kv::kDirectoryShard) continue;
+      if (shard == kv::kMetadataShard) continue;
       // A kept shard decides for itself whether the splits at the end of its log happen.
       const std::vector<ReachableState>& states = best.survey->states;
       learn((kept_.contains(shard) ? states.front() : states.back()).descriptor);
@@ -112,49 +112,52 @@ class Planner {
     for (const NodeSurvey& survey : surveys_) {
       for (const sharding::ShardClaim& claim : survey.mentioned) learn(claim.descriptor);
     }
-    for (const ShardDescriptor& shard : FoundingShards(surveys_.front().founding_shards)) {
+    for (const ShardDescriptor& shard : BootstrapShards(surveys_.front().bootstrap_shards)) {
       learn(shard);
     }
     return known;
   }
 
   // Returns shards that cover the ring once. Slots whose shard nobody remembers get a new one.
-  std::vector<ShardDescriptor> DivideRing() const {
+  std::vector<ShardDescriptor> DivideSlots() const {
     const std::map<Slot, ShardDescriptor> known = KnownShards();
     std::vector<ShardDescriptor> ring;
     uint64_t next_id = highest_.shard.value() + kShardIdLeap;
-    for (uint32_t slot = 0; slot < sharding::kSlotCount; slot = ring.back().arc.last.value + 1U) {
+    for (uint32_t slot = 0; slot < sharding::kSlotCount;
+         slot = ring.back().slot_range.last.value + 1U) {
       const Slot first{static_cast<uint16_t>(slot)};
       const auto found = known.find(first);
-      ring.push_back(found != known.end()
-                         ? found->second
-                         : ShardDescriptor{.shard = ShardId(next_id++), .arc = OrphansFrom(first)});
+      ring.push_back(found != known.end() ? found->second
+                                          : ShardDescriptor{.shard = ShardId(next_id++),
+                                                            .slot_range = OrphansFrom(first)});
       if (const auto next = known.upper_bound(first); next != known.end()) {
-        ring.back().arc.last = std::min(ring.back().arc.last, Before(next->first.value));
+        ring.back().slot_range.last =
+            std::min(ring.back().slot_range.last, Before(next->first.value));
       }
     }
     return ring;
   }
 
-  // The arc ends with the narrowest state that has its first slot, which then has all of it.
-  Arc OrphansFrom(Slot first) const {
-    Arc arc;
-    arc.first = first;
+  // The slot range ends with the narrowest state that has its first slot, which then has all of it.
+  SlotRange OrphansFrom(Slot first) const {
+    SlotRange slot_range;
+    slot_range.first = first;
     for (const auto& [shard, replica] : survivors_.readable()) {
       for (const ReachableState& state : replica.survey->states) {
-        const Arc& held = state.descriptor.arc;
-        if (held.Contains(first)) arc.last = std::min(arc.last, held.last);
+        const SlotRange& held = state.descriptor.slot_range;
+        if (held.Contains(first)) slot_range.last = std::min(slot_range.last, held.last);
       }
     }
-    return arc;
+    return slot_range;
   }
 
-  // A kept parent makes the child when it runs again.
+  // A kept parent makes the child when it runs again, but not on a node that has made it before.
   bool IsOwed(ShardId child) const {
     return !survivors_.most_advanced().contains(child) &&
            std::ranges::any_of(kept_, [&](ShardId parent) {
-             const auto& owed = survivors_.most_advanced().at(parent).survey->owed_children;
-             return std::ranges::find(owed, child) != owed.end();
+             const ReplicaSurvey& best = *survivors_.most_advanced().at(parent).survey;
+             return std::ranges::count(best.owed_children, child) > 0 &&
+                    survivors_.HaveMajority(child, best.configuration);
            });
   }
 
@@ -163,8 +166,8 @@ class Planner {
     shard.descriptor = descriptor;
     NoteMembers(shard);
     if (kept_.contains(descriptor.shard) || IsOwed(descriptor.shard)) return;
-    // Every copy of the shard map must yield to the new arc.
-    if (descriptor.shard != kv::kDirectoryShard) {
+    // Every copy of the shard map must yield to the new slot range.
+    if (descriptor.shard != kv::kMetadataShard) {
       shard.descriptor.version = highest_.version + kSmallLeap;
     }
     shard.fate = Fate::kEmptied;
@@ -179,10 +182,10 @@ class Planner {
     const ShardDescriptor& own = shard.descriptor;
     std::tuple<bool, uint64_t, Survivors::Rank> best_rank;
     for (const auto& [source, best] : candidates) {
-      if ((source == kv::kDirectoryShard) != (own.shard == kv::kDirectoryShard)) continue;
+      if ((source == kv::kMetadataShard) != (own.shard == kv::kMetadataShard)) continue;
       for (const ReachableState& state : best.survey->states) {
-        const Arc& held = state.descriptor.arc;
-        if (!held.Contains(own.arc.first) || !held.Contains(own.arc.last)) continue;
+        const SlotRange& held = state.descriptor.slot_range;
+        if (!held.Contains(own.slot_range.first) || !held.Contains(own.slot_range.last)) continue;
         const auto rank = std::tuple(source == own.shard, state.descriptor.version,
                                      Survivors::RankOf(*best.survey, state.last));
         if (rank < best_rank) continue;
@@ -257,10 +260,10 @@ size_t RecoveryPlan::Count(Fate fate) const {
 
 bool RecoveryPlan::MayTearTxns() const {
   const auto may_lack_writes = [](const ShardPlan& shard) {
-    return shard.descriptor.shard != kv::kDirectoryShard && shard.fate != Fate::kKept &&
+    return shard.descriptor.shard != kv::kMetadataShard && shard.fate != Fate::kKept &&
            !shard.lacks_nothing;
   };
-  // One of them is the directory.
+  // One of them is the metadata shard.
   return shards.size() > 2 && std::ranges::any_of(shards, may_lack_writes);
 }
 

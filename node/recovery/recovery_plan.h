@@ -1,5 +1,5 @@
-// Decides what becomes of every slot and of the directory when only some nodes are left (decision
-// 32). A pure function of the surveys, whatever their order.
+// Decides what becomes of every slot and of the metadata shard when only some nodes are left
+// (decision 32). A pure function of the surveys, whatever their order.
 #ifndef FLOTILLA_NODE_RECOVERY_RECOVERY_PLAN_H_
 #define FLOTILLA_NODE_RECOVERY_RECOVERY_PLAN_H_
 
@@ -40,7 +40,7 @@ struct RecoveryPlan {
   ClusterId cluster;
   std::set<NodeId> survivors;
   std::set<NodeId> lost;          // the other members of any shard
-  std::vector<ShardPlan> shards;  // by slot, then the directory
+  std::vector<ShardPlan> shards;  // by slot, then the metadata shard
 
   // Where every revived or emptied shard begins: beyond all that a lost node can have reached.
   ReplicaId replica;

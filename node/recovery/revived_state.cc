@@ -6,18 +6,19 @@
 #include <utility>
 #include <vector>
 
+#include "base/limit.h"
 #include "base/status_macros.h"
-#include "kv/directory/directory.h"
+#include "kv/metadata/metadata.h"
 #include "kv/rows/rows.h"
 #include "kv/state_machine.h"
 #include "node/state/replica_state.h"
-#include "storage/durable_folder.h"
+#include "storage/durable_dir.h"
 
 namespace flotilla::node {
 
 namespace {
 
-constexpr Duration kFlushPoll = std::chrono::milliseconds(2);
+FLOTILLA_LIMIT(Duration, kFlushPoll, 2ms, 1ms);
 
 struct Draft {
   std::shared_ptr<storage::Engine> engine;
@@ -35,35 +36,34 @@ absl::Status Replay(ReplicaState& replica, std::span<const raft::Entry> entries)
   return absl::OkStatus();
 }
 
-absl::StatusOr<Draft> CopyAndReplay(StoppedFolder& folder, const ReachableState& from,
+absl::StatusOr<Draft> CopyAndReplay(StoppedDir& dir, const ReachableState& from,
                                     const std::string& path) {
   const ShardId shard = from.descriptor.shard;
-  const storage::RecoveredGroup* const group = folder.Find(shard);
+  const storage::RecoveredGroup* const group = dir.Find(shard);
   absl::Status changed = absl::FailedPreconditionError("the replica of shard " + ToString(shard) +
                                                        " has changed since its survey");
   if (group == nullptr || group->snapshot.index > from.last) return changed;
-  storage::EngineSource& engines = folder.place().engines;
+  storage::EngineSource& engines = dir.place().engines;
   FLOTILLA_ASSIGN_OR_RETURN(std::unique_ptr<storage::Engine> source,
-                            engines.Open(folder.data().GenerationPath(shard, group->generation),
+                            engines.Open(dir.data().GenerationPath(shard, group->generation),
                                          group->engine_note, /*create=*/false));
   FLOTILLA_ASSIGN_OR_RETURN(const std::string note, source->Checkpoint(path));
   source.reset();
   FLOTILLA_ASSIGN_OR_RETURN(ReplicaState copy, OpenReplicaState(engines, path, note, shard));
-  FLOTILLA_RETURN_IF_ERROR(folder.ReadEntries(
+  FLOTILLA_RETURN_IF_ERROR(dir.ReadEntries(
       shard, copy.machine->applied().index.next(), from.last,
       [&copy](std::span<const raft::Entry> entries) { return Replay(copy, entries); }));
   if (copy.machine->applied().index != from.last) return changed;
   return Draft{std::move(copy.engine), copy.machine->applied()};
 }
 
-absl::StatusOr<Draft> BeginEmpty(StoppedFolder& folder, const ShardPlan& shard,
-                                 const std::string& path) {
+absl::StatusOr<Draft> BeginEmpty(StoppedDir& dir, const ShardPlan& shard, const std::string& path) {
   Draft draft;
-  FLOTILLA_ASSIGN_OR_RETURN(draft.engine, folder.place().engines.Open(path, "", /*create=*/true));
-  const FoundingPlan& founding = folder.data().identity().plan;
+  FLOTILLA_ASSIGN_OR_RETURN(draft.engine, dir.place().engines.Open(path, "", /*create=*/true));
+  const BootstrapPlan& bootstrap = dir.data().identity().plan;
   draft.state.descriptor = shard.descriptor;
-  if (shard.descriptor.shard != kv::kDirectoryShard) draft.state.limits = founding.limits;
-  draft.state.session_limits = founding.session_limits;
+  if (shard.descriptor.shard != kv::kMetadataShard) draft.state.limits = bootstrap.limits;
+  draft.state.session_limits = bootstrap.session_limits;
   return draft;
 }
 
@@ -71,13 +71,13 @@ absl::StatusOr<Draft> BeginEmpty(StoppedFolder& folder, const ShardPlan& shard,
 // would leave a shard below them if its state is empty or has missed the end of the restore.
 uint64_t FirstRevision(const kv::AppliedState& state, const RecoveryPlan& plan, WallTime now) {
   const uint64_t leapt = std::max(state.revision + kRecoveryLeap, plan.index.value());
-  if (state.descriptor.shard == kv::kDirectoryShard) return leapt;
+  if (state.descriptor.shard == kv::kMetadataShard) return leapt;
   return std::max(leapt, kv::UnixMillis(now) * 1000);
 }
 
 void LeadAlone(const Identity& self, const RecoveryPlan& plan, const ShardPlan& shard, WallTime now,
                kv::AppliedState& state) {
-  if (state.descriptor.arc != shard.descriptor.arc) {
+  if (state.descriptor.slot_range != shard.descriptor.slot_range) {
     // The leader sweeps the rows of other shards away, as after a split.
     state.sweep_from = kv::AllDataRowsBegin();
     state.owned_bytes_max = 0;
@@ -109,23 +109,23 @@ absl::StatusOr<std::string> AwaitDurable(storage::Engine& engine, LogIndex index
 
 }  // namespace
 
-absl::StatusOr<RevivedState> WriteRevivedState(StoppedFolder& folder, const RecoveryPlan& plan,
+absl::StatusOr<RevivedState> WriteRevivedState(StoppedDir& dir, const RecoveryPlan& plan,
                                                const ShardPlan& shard, Generation generation) {
-  Disk& disk = folder.place().disk;
-  const std::string path = folder.data().GenerationPath(shard.descriptor.shard, generation);
+  Disk& disk = dir.place().disk;
+  const std::string path = dir.data().GenerationPath(shard.descriptor.shard, generation);
   // An interrupted run may have left a part of it.
   FLOTILLA_RETURN_IF_ERROR(disk.RemoveTree(path));
-  FLOTILLA_RETURN_IF_ERROR(disk.CreateFolder(ParentFolder(path)));
+  FLOTILLA_RETURN_IF_ERROR(disk.CreateDir(ParentDir(path)));
   FLOTILLA_ASSIGN_OR_RETURN(Draft draft, shard.fate == ShardPlan::Fate::kRevived
-                                             ? CopyAndReplay(folder, shard.from, path)
-                                             : BeginEmpty(folder, shard, path));
-  LeadAlone(folder.data().identity(), plan, shard, folder.place().clock.WallNow(), draft.state);
+                                             ? CopyAndReplay(dir, shard.from, path)
+                                             : BeginEmpty(dir, shard, path));
+  LeadAlone(dir.data().identity(), plan, shard, dir.place().clock.WallNow(), draft.state);
   FLOTILLA_RETURN_IF_ERROR(
       draft.engine->Write(kv::StateMachine::InitialRows(draft.state), plan.index));
   FLOTILLA_ASSIGN_OR_RETURN(std::string note,
-                            AwaitDurable(*draft.engine, plan.index, folder.place().pool));
+                            AwaitDurable(*draft.engine, plan.index, dir.place().pool));
   draft.engine.reset();
-  FLOTILLA_RETURN_IF_ERROR(storage::SyncFolderAndParents(disk, path));
+  FLOTILLA_RETURN_IF_ERROR(storage::SyncDirAndParents(disk, path));
   storage::SnapshotRecord record{
       .replica = plan.replica,
       .meta = draft.state.Meta(),

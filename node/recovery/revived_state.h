@@ -7,7 +7,7 @@
 #include "absl/status/statusor.h"
 #include "node/recovery/open_txns.h"
 #include "node/recovery/recovery_plan.h"
-#include "node/recovery/stopped_folder.h"
+#include "node/recovery/stopped_dir.h"
 #include "storage/log.h"
 
 namespace flotilla::node {
@@ -19,7 +19,7 @@ struct RevivedState {
 
 // Writes the state durably as `generation`, which is unused. The node's own replicas keep their
 // contents. Blocking.
-absl::StatusOr<RevivedState> WriteRevivedState(StoppedFolder& folder, const RecoveryPlan& plan,
+absl::StatusOr<RevivedState> WriteRevivedState(StoppedDir& dir, const RecoveryPlan& plan,
                                                const ShardPlan& shard, Generation generation);
 
 }  // namespace flotilla::node

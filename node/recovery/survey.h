@@ -20,7 +20,7 @@ namespace flotilla::node {
 
 // A state that a replica can reach by replaying its log: at a split, or at the log's end.
 struct ReachableState {
-  // All rows of this arc are in the state. At a split it is the arc before the cut.
+  // All rows of this slot range are in the state. At a split it is the slot range before the cut.
   sharding::ShardDescriptor descriptor;
   LogIndex last;
   LogIndex committed;  // as far as the replica knew; at most `last`
@@ -28,6 +28,9 @@ struct ReachableState {
   WallTime committed_time{};
   uint64_t commands_beyond = 0;  // in the entries after `committed`
 
+  static void Fields(auto& self, auto& codec) {
+    codec(self.descriptor, self.last, self.committed, self.committed_time, self.commands_beyond);
+  }
   friend bool operator==(const ReachableState&, const ReachableState&) = default;
 };
 
@@ -45,6 +48,7 @@ struct ReplicaSurvey {
   // The children that it will make when it runs again.
   std::vector<ShardId> owed_children;
 
+  static void Fields(auto& self, auto& codec);
   friend bool operator==(const ReplicaSurvey&, const ReplicaSurvey&) = default;
 };
 
@@ -52,12 +56,18 @@ struct NodeSurvey {
   NodeId node;
   Incarnation incarnation;
   ClusterId cluster;
-  uint32_t founding_shards = 0;
+  uint32_t bootstrap_shards = 0;
   std::map<ShardId, ReplicaSurvey> replicas;
   std::map<ShardId, ReplicaId> lowest_allowed;  // the tombstones
-  // Shards that exist according to a committed split or the directory. Each claim was true once.
+  // Shards that exist according to a committed split or the metadata shard. Each claim was true
+  // once.
   std::vector<sharding::ShardClaim> mentioned;
 
+  static void Fields(auto& self, auto& codec) {
+    codec(self.node, self.incarnation, self.cluster, self.bootstrap_shards);
+    codec.Require(self.bootstrap_shards > 0 && self.bootstrap_shards <= sharding::kSlotCount);
+    codec(self.replicas, self.lowest_allowed, self.mentioned);
+  }
   friend bool operator==(const NodeSurvey&, const NodeSurvey&) = default;
 };
 

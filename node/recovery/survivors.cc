@@ -59,6 +59,12 @@ bool Survivors::CanElect(ShardId shard) const {
   });
 }
 
+bool Survivors::HaveMajority(ShardId shard, const raft::Configuration& configuration) const {
+  return raft::IsQuorum(configuration, [&](ReplicaId id) {
+    return EndOfVoter(shard, configuration, id).has_value();
+  });
+}
+
 bool Survivors::HoldEveryCommit(ShardId shard) const {
   const ReplicaSurvey& best = *most_advanced_.at(shard).survey;
   // Under an uncommitted configuration, a majority of the one before may have gone on.

@@ -38,6 +38,8 @@ class Survivors {
   // Whether some survivor can win an election. Such a shard needs no help, and must get none: the
   // winner and a forced leader would both lead.
   bool CanElect(ShardId shard) const;
+  // Whether a majority of these members can vote in the shard, once they have made their replicas.
+  bool HaveMajority(ShardId shard, const raft::Configuration& configuration) const;
   // Whether every majority includes an undamaged survivor, so that the most advanced one has every
   // committed entry. Precondition: the shard is in most_advanced().
   bool HoldEveryCommit(ShardId shard) const;

@@ -5,16 +5,16 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/limit.h"
 #include "base/status_macros.h"
 #include "kv/cluster_version.h"
-#include "kv/directory/directory.h"
 #include "node/api/errors.h"
 
 namespace flotilla::node {
 
 namespace {
 
-constexpr int kFetchAttempts = 3;
+FLOTILLA_LIMIT(int, kFetchAttempts, 3, 2);
 
 // Every kv::DigestPage passes here before it is proposed, and all other traffic of the scrubber
 // follows from those entries.
@@ -38,13 +38,13 @@ void DiscardAsDivergent(ReplicaShared& shared) {
 void MakeIndependent(ReplicaShared& shared) {
   // A snapshot is about to replace the rows that were compared.
   if (!shared.phase.is_running()) return;
-  shared.descent.ancestors.emplace();
-  shared.context.log.Enqueue(shared.shard, storage::DescentRecord{EncodeDescent(shared.descent)},
-                             [] {});
+  shared.copy_history.ancestors.emplace();
+  shared.context.log.Enqueue(
+      shared.shard, storage::CopyHistoryRecord{EncodeCopyHistory(shared.copy_history)}, [] {});
   shared.RequestTurn();
 }
 
-Scrubber::Port ScrubberPort(ReplicaShared& shared, ReplicaRequests& requests) {
+Scrubber::Port ScrubberPort(ReplicaShared& shared, ReplicaWrites& writes) {
   ReplicaContext& context = shared.context;
   return {
       .options = context.options,
@@ -52,13 +52,13 @@ Scrubber::Port ScrubberPort(ReplicaShared& shared, ReplicaRequests& requests) {
       .metrics = context.metrics,
       .core = shared.core,
       .applier = shared.applier,
-      .descent = shared.descent,
+      .copy_history = shared.copy_history,
       .cluster_version = context.node.cluster_version,
       .may_propose = [&shared] { return MayScrub(shared); },
       .reserve = [&context](uint64_t bytes) { return context.pacing.scrub_rate.Reserve(bytes); },
       .propose =
-          [&shared, &requests](kv::DigestPage page, WriteDone done) {
-            requests.RunCommand(std::move(page), shared.Alive(std::move(done)));
+          [&shared, &writes](kv::DigestPage page, WriteDone done) {
+            writes.RunCommand(std::move(page), shared.Alive(std::move(done)));
           },
       .send = [&context](NodeId to, const PeerItem& item) { context.Send(to, item); },
       .discard = [&shared] { DiscardAsDivergent(shared); },
@@ -86,7 +86,7 @@ Replica::Replica(ReplicaStart start, ReplicaContext& context)
       requests_(shared_, start.seed, start.split_at),
       membership_(shared_),
       sender_(
-          shared_.shard, shared_.self, shared_.applier, shared_.descent, context,
+          shared_.shard, shared_.self, shared_.applier, shared_.copy_history, context,
           [this](raft::Member to, Term term, bool ok, LogIndex index) {
             if (ok) context_.metrics.snapshots_sent.Add();
             shared_.core.SnapshotFinished(to, term, ok, index);
@@ -95,10 +95,11 @@ Replica::Replica(ReplicaStart start, ReplicaContext& context)
             Fail(Annotate(why, "cannot read the state for a snapshot"));
           }),
       trimmer_(shared_, sender_, start.raft.snapshot.index),
-      splitter_(shared_, requests_, membership_, trimmer_),
-      scrubber_(shared_.shard, shared_.self, ScrubberPort(shared_, requests_)),
-      installer_(shared_, requests_, membership_, trimmer_, splitter_, start.generation) {
-  shared_.descent = std::move(start.descent);
+      splitter_(shared_, requests_.writes(), membership_, trimmer_),
+      scrubber_(shared_.shard, shared_.self, ScrubberPort(shared_, requests_.writes())),
+      installer_(shared_, requests_, membership_, trimmer_, splitter_, maintenance_,
+                 start.generation) {
+  shared_.copy_history = std::move(start.copy_history);
   if (HasState()) shared_.applied = shared_.applier.state();
 }
 
@@ -148,24 +149,9 @@ void Replica::Tick() {
   trimmer_.Tick();
   membership_.ContinueRepairs();
   splitter_.Tick();
-  RaiseLimitsWhenDue();
+  maintenance_.ProposeWhenDue(LeaderMaintenance::kTick);
   if (!shared_.phase.has_failed()) scrubber_.Tick();
   shared_.RequestTurn();
-}
-
-void Replica::RaiseLimitsWhenDue() {
-  if (raising_limits_ || !shared_.IsLeader() || !shared_.phase.is_running()) return;
-  const sharding::ClusterSettings& settings = context_.node.settings;
-  const kv::RaiseLimits raise{settings.max_key_bytes, settings.max_value_bytes,
-                              settings.max_command_bytes};
-  // The limits of clients do not apply to the directory.
-  if (shared_.shard == kv::kDirectoryShard ||
-      raise.AppliedTo(shared_.applied.limits) == shared_.applied.limits) {
-    return;
-  }
-  raising_limits_ = true;
-  requests_.RunCommand(raise,
-                       shared_.Alive([this](const WriteReply&) { raising_limits_ = false; }));
 }
 
 void Replica::Obey(const ShardOrder& order) {
@@ -187,7 +173,7 @@ void Replica::Campaign() {
 }
 
 void Replica::CampaignAsChild(int attempts) {
-  constexpr Duration kPause = std::chrono::milliseconds(5);
+  FLOTILLA_LIMIT(Duration, kPause, 5ms, 1ms);
   if (shared_.phase.has_failed() || HasLeader() || attempts == 0) return;
   const raft::Role role = shared_.core.role();
   if (role == raft::Role::kFollower || role == raft::Role::kPreCandidate) Campaign();
@@ -200,10 +186,9 @@ void Replica::Turn() {
   CheckInvariants();
   if (shared_.core.leader().node.is_none()) requests_.RefuseRetriedByForwarder();
   if (!shared_.phase.holds_snapshot()) {
-    requests_.ReapWhenDue();
-    requests_.TrimHistoryWhenDue();
+    maintenance_.ProposeWhenDue(LeaderMaintenance::kTurn);
     requests_.ProposeOrForwardWrites();
-    requests_.RegisterReads();
+    requests_.reads().Register();
   }
   while (!shared_.phase.is_installing() && shared_.core.HasOutputs()) {
     raft::Outputs outputs = shared_.core.TakeOutputs();
@@ -239,7 +224,7 @@ void Replica::CheckInvariants() const {
 void Replica::ApplyAndRead() {
   if (shared_.phase.has_failed()) return;
   if (!splitter_.blocks_apply()) ApplyNext();
-  requests_.ServeReads();
+  requests_.reads().Serve();
 }
 
 void Replica::CarryOut(raft::Outputs outputs) {
@@ -247,10 +232,10 @@ void Replica::CarryOut(raft::Outputs outputs) {
   for (const raft::Message& message : outputs.messages) context_.outbox.Add(message);
   if (outputs.persist.has_value()) Persist(*std::move(outputs.persist));
   if (!outputs.committed.empty()) {
-    requests_.MarkStage(Stage::kCommitted, outputs.committed.back().index);
+    requests_.writes().MarkStage(Stage::kCommitted, outputs.committed.back().index);
     for (raft::Entry& entry : outputs.committed) apply_queue_.Add(std::move(entry));
   }
-  for (const raft::ReadReady& ready : outputs.reads) requests_.OnReadReady(ready);
+  for (const raft::ReadReady& ready : outputs.reads) requests_.reads().OnReadReady(ready);
   for (const raft::FetchRequest& fetch : outputs.fetches) Fetch(fetch);
   for (const raft::SnapshotRequest& request : outputs.snapshots) sender_.Start(request);
 }
@@ -259,7 +244,7 @@ void Replica::Persist(raft::PersistRequest request) {
   // The record of a snapshot must be the shard's next one.
   FLOTILLA_CHECK(!shared_.phase.is_installing());
   ++outstanding_persists_;
-  requests_.OnAppended(request.entries);
+  requests_.writes().OnAppended(request.entries);
   const LogIndex last = request.entries.empty() ? LogIndex() : request.entries.back().index;
   storage::AppendRecord record{.hard_state = request.hard_state,
                                .entries = std::move(request.entries),
@@ -273,7 +258,7 @@ void Replica::Persist(raft::PersistRequest request) {
         context_.metrics.log_append.Observe(shared_.Now() - queued);
         for (const raft::Message& message : messages) context_.outbox.Add(message);
         shared_.core.AppendDone(ticket);
-        if (!last.is_none()) requests_.MarkStage(Stage::kDurable, last);
+        if (!last.is_none()) requests_.writes().MarkStage(Stage::kDurable, last);
         shared_.RequestTurn();
       }));
 }

@@ -6,8 +6,9 @@
 //                          '--committed--> applier --ApplyDone--> answers
 //
 // The replica delegates the rest to its parts: ReplicaRequests, ReplicaMembership, LogTrimmer,
-// ShardSplitter, Scrubber, SnapshotSender, SnapshotInstaller and BackupReaders. ReplicaShared holds
-// their common state, including the ReplicaPhase. They all reach the node through ReplicaHost.
+// ShardSplitter, LeaderMaintenance, Scrubber, SnapshotSender, SnapshotInstaller and BackupReaders.
+// ReplicaShared holds their common state, including the ReplicaPhase. They all reach the node
+// through ReplicaHost.
 //
 // ReplicaTable owns the replica, and calls it on the node's executor. After an error that it cannot
 // handle, the replica enters the failed phase and tells its host.
@@ -18,18 +19,19 @@
 #include <vector>
 
 #include "node/api/status.h"
-#include "node/peer/directory_messages.h"
 #include "node/peer/envelope.h"
+#include "node/peer/metadata_messages.h"
 #include "node/replica/apply_queue.h"
-#include "node/replica/backup_readers.h"
-#include "node/replica/log_trimmer.h"
-#include "node/replica/replica_membership.h"
-#include "node/replica/replica_requests.h"
-#include "node/replica/replica_shared.h"
-#include "node/replica/replica_start.h"
-#include "node/replica/shard_splitter.h"
+#include "node/replica/leader_maintenance.h"
+#include "node/replica/log/backup_readers.h"
+#include "node/replica/log/log_trimmer.h"
+#include "node/replica/members/replica_membership.h"
+#include "node/replica/serving/replica_requests.h"
+#include "node/replica/shared/replica_shared.h"
 #include "node/replica/snapshot_installer.h"
-#include "node/replica/snapshot_sender.h"
+#include "node/replica/snapshots/snapshot_sender.h"
+#include "node/replica/split/shard_splitter.h"
+#include "node/replica/start/replica_start.h"
 #include "node/scrub/scrubber.h"
 
 namespace flotilla::node {
@@ -45,6 +47,7 @@ class Replica {
   const ReplicaMembership& membership() const { return membership_; }
   ShardSplitter& splitter() { return splitter_; }
   const ShardSplitter& splitter() const { return splitter_; }
+  LeaderMaintenance& maintenance() { return maintenance_; }
   LogTrimmer& trimmer() { return trimmer_; }
   Scrubber& scrubber() { return scrubber_; }
   // As Node::Scrub.
@@ -58,9 +61,8 @@ class Replica {
   void OnPeerLost(NodeId node);
   void OnPeerConnected(NodeId node);
   void Tick();
-  // Raises the shard's size limits to the cluster's, if this replica leads and they are lower.
-  void RaiseLimitsWhenDue();
-  // Carries out an order of the directory, if this replica leads and the shard has not changed.
+  // Carries out an order of the metadata shard, if this replica leads and the shard has not
+  // changed.
   void Obey(const ShardOrder& order);
   // Campaigns at once, as the first leader of a new group does.
   void Campaign();
@@ -89,7 +91,8 @@ class Replica {
   // OK unless the replica has failed.
   const absl::Status& failure() const { return shared_.phase.failure(); }
   ReplicaStatus Status() const;
-  // What the leader reports to the directory: its shard and its latest child. Empty on a follower.
+  // What the leader reports to the metadata shard: its shard and its latest child. Empty on a
+  // follower.
   std::vector<ShardReport> Report() const;
 
  private:
@@ -113,13 +116,13 @@ class Replica {
   SnapshotSender sender_;
   LogTrimmer trimmer_;
   ShardSplitter splitter_;
+  LeaderMaintenance maintenance_{shared_, requests_, splitter_};
   Scrubber scrubber_;
   SnapshotInstaller installer_;
   BackupReaders backups_{shared_, trimmer_};
 
   ApplyQueue apply_queue_;
   raft::Member last_leader_;
-  bool raising_limits_ = false;
   // The numbers of log writes and log reads that the core is waiting for.
   size_t outstanding_persists_ = 0;
   size_t outstanding_fetches_ = 0;

@@ -1,4 +1,4 @@
-// What a replica says of itself: to operators, and as a leader to the directory.
+// What a replica says of itself: to operators, and as a leader to the metadata shard.
 #include <algorithm>
 #include <map>
 #include <utility>
@@ -48,9 +48,9 @@ ReplicaStatus Replica::Status() const {
   ReplicaStatus status;
   status.shard = shared_.shard;
   status.shard_version = shared_.applied.descriptor.version;
-  status.arc = shared_.applied.descriptor.arc;
+  status.slot_range = shared_.applied.descriptor.slot_range;
   status.raft = shared_.core.Status();
-  status.is_behind = requests_.IsBehind();
+  status.is_behind = requests_.reads().IsBehind();
   status.engine_durable = trimmer_.durable().index;
   status.engine_bytes = shared_.engine_stats.bytes;
   status.pending_writes = requests_.pending_writes();
@@ -87,7 +87,7 @@ std::vector<ShardReport> Replica::Report() const {
   report.claim.counters.report = load.window;
   report.load_sample = std::move(load.sample);
   report.divergent = scrubber_.ReportsDivergence() &&
-                     shared_.context.node.cluster_version >= kv::kVersionWithDescent;
+                     shared_.context.node.cluster_version >= kv::kVersionWithCopyHistory;
   for (const raft::Member& voter : status.configuration.voters) {
     if (membership_.KeepsUp(status, voter)) report.caught_up.push_back(voter.node);
   }

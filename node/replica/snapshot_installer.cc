@@ -10,10 +10,10 @@ namespace flotilla::node {
 
 namespace {
 
-absl::StatusOr<ReplicaState> OpenReceived(storage::EngineSource& engines, const std::string& folder,
+absl::StatusOr<ReplicaState> OpenReceived(storage::EngineSource& engines, const std::string& dir,
                                           const storage::SnapshotManifest& manifest) {
-  FLOTILLA_ASSIGN_OR_RETURN(
-      ReplicaState state, OpenReplicaState(engines, folder, manifest.engine_note, manifest.group));
+  FLOTILLA_ASSIGN_OR_RETURN(ReplicaState state,
+                            OpenReplicaState(engines, dir, manifest.engine_note, manifest.group));
   if (state.machine->applied().Meta() != manifest.meta) {
     return absl::DataLossError("the snapshot's state is not what its manifest says");
   }
@@ -24,13 +24,15 @@ absl::StatusOr<ReplicaState> OpenReceived(storage::EngineSource& engines, const 
 
 SnapshotInstaller::SnapshotInstaller(ReplicaShared& shared, ReplicaRequests& requests,
                                      ReplicaMembership& membership, LogTrimmer& trimmer,
-                                     ShardSplitter& splitter, Generation generation)
+                                     ShardSplitter& splitter, LeaderMaintenance& maintenance,
+                                     Generation generation)
     : shared_(shared),
       context_(shared.context),
       requests_(requests),
       membership_(membership),
       trimmer_(trimmer),
       splitter_(splitter),
+      maintenance_(maintenance),
       receiver_(shared.shard, shared.context,
                 [this](ReceivedSnapshot snapshot) {
                   shared_.phase.HoldSnapshot(std::move(snapshot));
@@ -53,7 +55,7 @@ void SnapshotInstaller::OnOffer(const SnapshotOffer& offer) {
     answer.kind = SnapshotAnswer::Kind::kInstalled;
   } else {
     receiver_.OnOffer(offer, *manifest);
-    requests_.OnSnapshotOffered(manifest->meta.index);
+    requests_.reads().OnSnapshotOffered(manifest->meta.index);
     return;
   }
   context_.outbox.Add(offer.from.node, answer);
@@ -73,12 +75,12 @@ void SnapshotInstaller::Install() {
   }
   shared_.phase.BeginInstall();
   splitter_.DropDraft();
-  const std::string folder =
-      context_.folder.GenerationPath(shared_.shard, shared_.phase.snapshot().generation);
+  const std::string dir =
+      context_.dir.GenerationPath(shared_.shard, shared_.phase.snapshot().generation);
   shared_.applier.Replace(
-      folder,
-      [engines = &context_.env.engines, manifest = shared_.phase.snapshot().manifest, folder] {
-        return OpenReceived(*engines, folder, manifest);
+      dir,
+      [engines = &context_.env.engines, manifest = shared_.phase.snapshot().manifest, dir] {
+        return OpenReceived(*engines, dir, manifest);
       },
       shared_.Alive([this](absl::StatusOr<kv::AppliedState> applied) {
         OnStateReplaced(std::move(applied));
@@ -97,10 +99,10 @@ void SnapshotInstaller::OnStateReplaced(absl::StatusOr<kv::AppliedState> applied
     return;
   }
   shared_.applied = *std::move(applied);
-  splitter_.OnStateReplaced();
+  maintenance_.OnStateReplaced();
   trimmer_.OnStateReplaced();
   const raft::SnapshotMeta& meta = shared_.phase.snapshot().manifest.meta;
-  shared_.descent = {.ancestors = shared_.phase.snapshot().ancestors, .copied_at = meta.index};
+  shared_.copy_history = {.ancestors = shared_.phase.snapshot().ancestors, .copied_at = meta.index};
   const raft::RaftStatus status = shared_.core.Status();
   storage::SnapshotRecord record{
       .replica = shared_.self.replica,
@@ -108,7 +110,7 @@ void SnapshotInstaller::OnStateReplaced(absl::StatusOr<kv::AppliedState> applied
       .generation = shared_.phase.snapshot().generation,
       .hard_state = {status.term, status.vote, std::max(status.commit, meta.index)},
       .engine_note = trimmer_.durable().note,
-      .descent = EncodeDescent(shared_.descent)};
+      .copy_history = EncodeCopyHistory(shared_.copy_history)};
   context_.log.Enqueue(
       shared_.shard, std::move(record),
       shared_.Alive([this, replaced = generation_] { OnSnapshotDurable(replaced); }));
@@ -122,19 +124,20 @@ void SnapshotInstaller::OnSnapshotDurable(Generation replaced) {
   // Nothing reached the core since it said that it would install this.
   FLOTILLA_CHECK_MSG(installed.ok(), std::string(StdView(installed.message())));
   FLOTILLA_CHECK_EQ(shared_.applied.index, meta.index);
-  // The replaced folder is removed below.
+  // The replaced directory is removed below.
   FLOTILLA_CHECK_NE(generation_, replaced);
   trimmer_.OnSnapshotInstalled(meta.index);
   shared_.phase.EndInstall();
   context_.metrics.snapshots_installed.Add();
   context_.env.logger.Info("snapshot_installed", {{"shard", shared_.shard}, {"index", meta.index}});
-  requests_.OnSnapshotInstalled(meta.index);
+  requests_.writes().OnSnapshotInstalled(meta.index);
+  requests_.reads().OnSnapshotInstalled();
   membership_.SettleWaiters();
   shared_.phase.ReleaseSnapshot();
   receiver_.Installed();
   shared_.RequestTurn();
   if (!replaced.is_none()) {
-    context_.retired.RemoveFolder(context_.folder.GenerationPath(shared_.shard, replaced));
+    context_.retired.RemoveDir(context_.dir.GenerationPath(shared_.shard, replaced));
   }
 }
 

@@ -7,19 +7,21 @@
 #define FLOTILLA_NODE_REPLICA_SNAPSHOT_INSTALLER_H_
 
 #include "node/peer/envelope.h"
-#include "node/replica/log_trimmer.h"
-#include "node/replica/replica_membership.h"
-#include "node/replica/replica_requests.h"
-#include "node/replica/replica_shared.h"
-#include "node/replica/shard_splitter.h"
-#include "node/replica/snapshot_receiver.h"
+#include "node/replica/leader_maintenance.h"
+#include "node/replica/log/log_trimmer.h"
+#include "node/replica/members/replica_membership.h"
+#include "node/replica/serving/replica_requests.h"
+#include "node/replica/shared/replica_shared.h"
+#include "node/replica/snapshots/snapshot_receiver.h"
+#include "node/replica/split/shard_splitter.h"
 
 namespace flotilla::node {
 
 class SnapshotInstaller {
  public:
   SnapshotInstaller(ReplicaShared& shared, ReplicaRequests& requests, ReplicaMembership& membership,
-                    LogTrimmer& trimmer, ShardSplitter& splitter, Generation generation);
+                    LogTrimmer& trimmer, ShardSplitter& splitter, LeaderMaintenance& maintenance,
+                    Generation generation);
 
   void OnOffer(const SnapshotOffer& offer);
   void OnData(SnapshotData data);
@@ -27,9 +29,9 @@ class SnapshotInstaller {
   // Precondition: the replica is draining, and has no work in flight.
   void Install();
 
-  // The folder that the log names as the replica's state. It is none before the first snapshot.
+  // The directory that the log names as the replica's state. It is none before the first snapshot.
   Generation generation() const { return generation_; }
-  // The folder of the snapshot that is being installed, or none.
+  // The directory of the snapshot that is being installed, or none.
   Generation next_generation() const { return receiver_.finishing(); }
 
  private:
@@ -43,6 +45,7 @@ class SnapshotInstaller {
   ReplicaMembership& membership_;
   LogTrimmer& trimmer_;
   ShardSplitter& splitter_;
+  LeaderMaintenance& maintenance_;
 
   SnapshotReceiver receiver_;
   Generation generation_;

@@ -6,6 +6,7 @@
 #include <variant>
 
 #include "base/bytes.h"
+#include "base/limit.h"
 #include "kv/command.h"
 #include "node/api/errors.h"
 
@@ -15,11 +16,11 @@ namespace {
 
 // The peer's deadline is up to this much earlier than ours, so that its reply beats our timeout:
 // the peer knows the outcome of a write.
-constexpr Duration kWayBack = std::chrono::milliseconds(20);
+FLOTILLA_LIMIT(Duration, kWayBack, 20ms, 1ms);
 // Reads are safe to repeat, so an unanswered read is retried on another node after this timeout,
 // which grows with each retry.
-constexpr Duration kReadPatience = std::chrono::milliseconds(500);
-constexpr uint32_t kPatienceDoublings = 6;
+FLOTILLA_LIMIT(Duration, kReadPatience, 500ms, 100ms);
+FLOTILLA_LIMIT(uint32_t, kPatienceDoublings, 6, 4);
 
 // Removes what `matches` accepts and returns it, so that answers are given on a settled map.
 template <typename Map, typename Matches>
@@ -144,7 +145,7 @@ void Forwarder::OnTimer() {
 void Forwarder::FailLockWaiters(Error error) {
   const auto waits = [](const Sent<PendingWrite>& sent) {
     const std::string_view bytes = View(sent.request.request.command);
-    if (!kv::IsLock(bytes)) return false;
+    if (kv::HandlingOf(bytes).queue != kv::LeaderQueue::kLeaseLocks) return false;
     const absl::StatusOr<kv::Command> command = kv::DecodeCommand(bytes);
     return command.ok() && std::get<kv::Lock>(command->operation).wait_ms > 0;
   };

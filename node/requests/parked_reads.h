@@ -21,8 +21,8 @@ class ParkedReads {
   static bool ShouldWait(const PendingRead& read, const kv::AppliedState& state) {
     const auto* const changes = std::get_if<kv::ReadChanges>(&read.request.read.operation);
     return changes != nullptr && changes->wait_ms > 0 && state.history.newest <= changes->after &&
-           state.descriptor.arc.Contains(changes->slots.first) &&
-           state.descriptor.arc.Contains(changes->slots.last);
+           state.descriptor.slot_range.Contains(changes->slots.first) &&
+           state.descriptor.slot_range.Contains(changes->slots.last);
   }
 
   bool empty() const { return parked_.empty(); }

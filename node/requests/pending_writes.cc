@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "kv/typed_results.h"
 #include "node/api/errors.h"
 
 namespace flotilla::node {
@@ -103,7 +104,7 @@ std::vector<std::pair<PendingWrite, kv::LockHolder>> PendingWrites::Applied(
       if (write.answered()) continue;
       kv::CommandResult& one = result.results[i];
       if (one.code == kv::ResultCode::kLocked && !write.handles_locks) {
-        locked.emplace_back(std::move(write), one.version);
+        locked.emplace_back(std::move(write), kv::LockHolderOf(one));
       } else {
         write.Answer(ToReply(std::move(one)));
       }

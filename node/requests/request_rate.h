@@ -6,12 +6,13 @@
 #include <cstdint>
 
 #include "base/clock.h"
+#include "base/limit.h"
 
 namespace flotilla::node {
 
 class RequestRate {
  public:
-  static constexpr Duration kWindow = std::chrono::seconds(2);
+  FLOTILLA_LIMIT(Duration, kWindow, 2s, 500ms);
 
   explicit RequestRate(MonoTime now) : window_began_(now) {}
 

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/backoff.h"
+#include "base/limit.h"
 #include "node/api/errors.h"
 #include "node/api/retry_policy.h"
 
@@ -11,12 +13,12 @@ namespace flotilla::node {
 namespace {
 
 // The initial and the maximum backoff between retries.
-constexpr Duration kFirstPause = std::chrono::milliseconds(1);
-constexpr Duration kLongestPause = std::chrono::milliseconds(100);
+FLOTILLA_LIMIT(Duration, kFirstPause, 1ms, 500us);
+FLOTILLA_LIMIT(Duration, kLongestPause, 100ms, 20ms);
 // Limits the overall retry rate to one request per this interval, however many wait.
-constexpr Duration kPauseForEach = std::chrono::microseconds(20);
+FLOTILLA_LIMIT(Duration, kPauseForEach, 20us, 1us);
 // Wake calls come in bursts; each burst causes one round of retries.
-constexpr Duration kBetweenWakes = std::chrono::milliseconds(5);
+FLOTILLA_LIMIT(Duration, kBetweenWakes, 5ms, 1ms);
 
 // A caller that names a shard looks it up itself, so the node only finds that shard's leader. Load,
 // limits and sessions are always left to the caller.
@@ -59,9 +61,7 @@ RetryQueue::RetryQueue(const Clock& clock, Executor& executor, Port port)
 RetryQueue::~RetryQueue() { executor_.Cancel(timer_); }
 
 Duration RetryQueue::PauseAfter(uint32_t tries) const {
-  constexpr uint32_t kDoublings = 7;
-  const Duration pause = std::min(kLongestPause, kFirstPause * (1U << std::min(tries, kDoublings)));
-  return std::max(pause, PauseForAll());
+  return std::max(DoubledDelay({kFirstPause, kLongestPause}, tries), PauseForAll());
 }
 
 Duration RetryQueue::PauseForAll() const {

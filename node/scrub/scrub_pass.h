@@ -15,7 +15,7 @@
 
 #include "base/ids.h"
 #include "kv/rows/digest.h"
-#include "node/peer/descent.h"
+#include "node/peer/copy_history.h"
 #include "raft/types.h"
 
 namespace flotilla::node {

@@ -6,12 +6,12 @@
 #define FLOTILLA_NODE_SCRUB_SCRUB_SCHEDULE_H_
 
 #include <algorithm>
-#include <chrono>
 #include <cstdint>
 #include <optional>
 
 #include "base/clock.h"
 #include "base/ids.h"
+#include "base/limit.h"
 
 namespace flotilla::node {
 
@@ -53,9 +53,9 @@ class ScrubSchedule {
 
  private:
   // A replica that has just started has better uses for its disk.
-  static constexpr Duration kWarmUp = std::chrono::minutes(10);
-  static constexpr Duration kFirstPause = std::chrono::seconds(1);
-  static constexpr Duration kLongestPause = std::chrono::hours(1);
+  FLOTILLA_LIMIT(Duration, kWarmUp, 10min, 100ms);
+  FLOTILLA_LIMIT(Duration, kFirstPause, 1s, 100ms);
+  FLOTILLA_LIMIT(Duration, kLongestPause, 1h, 1s);
 
   uint64_t Period() const {
     if (!is_on()) return 0;

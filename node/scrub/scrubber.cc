@@ -5,8 +5,10 @@
 #include <vector>
 
 #include "base/check.h"
+#include "base/limit.h"
 #include "base/status_macros.h"
 #include "kv/cluster_version.h"
+#include "kv/typed_results.h"
 #include "raft/quorum.h"
 
 namespace flotilla::node {
@@ -14,11 +16,11 @@ namespace flotilla::node {
 namespace {
 
 // The members have this long to digest a page.
-constexpr Duration kDigestTimeout = std::chrono::seconds(5);
+FLOTILLA_LIMIT(Duration, kDigestTimeout, 5s, 1s);
 // The leader repeats an alarm this often, because a member forgets it when it restarts.
-constexpr Duration kBetweenReminders = std::chrono::seconds(1);
+FLOTILLA_LIMIT(Duration, kBetweenReminders, 1s, 100ms);
 // A replica may differ everywhere. The log names only so many ranges of a pass.
-constexpr uint64_t kLoggedPagesMax = 16;
+FLOTILLA_LIMIT(uint64_t, kLoggedPagesMax, 16, 1);
 
 std::string ListOf(const std::vector<NodeId>& nodes) {
   std::string list;
@@ -41,7 +43,7 @@ void Scrubber::OnPage(std::unique_ptr<PinnedPage> page) {
   if (page->term != port_.core.term()) return;
   if (page->page.from.empty()) schedule_.OnBegun();
   waiting_ = std::move(page);
-  ancestors_of_waiting_ = port_.descent.ancestors;
+  ancestors_of_waiting_ = port_.copy_history.ancestors;
   DigestNext();
 }
 
@@ -89,23 +91,25 @@ void Scrubber::OnVerdict(NodeId from, const ScrubVerdict& verdict) {
   Obey(verdict);
 }
 
-bool Scrubber::KnowsDescent() const { return port_.cluster_version >= kv::kVersionWithDescent; }
+bool Scrubber::KnowsCopyHistory() const {
+  return port_.cluster_version >= kv::kVersionWithCopyHistory;
+}
 
 void Scrubber::Obey(const ScrubVerdict& verdict) {
-  const Descent& descent = port_.descent;
+  const CopyHistory& copy_history = port_.copy_history;
   // A pass says nothing about a snapshot that came after its first page.
-  const bool was_compared = descent.copied_at < verdict.pass_began;
+  const bool was_compared = copy_history.copied_at < verdict.pass_began;
   if (verdict.kind == ScrubVerdict::Kind::kAgreed) {
     resume_from_.clear();
     EndAlarm();
-    const bool may_be_copy = descent.ancestors != Descent::Independent().ancestors;
-    if (was_compared && may_be_copy && KnowsDescent()) port_.make_independent();
+    const bool may_be_copy = copy_history.ancestors != CopyHistory::Independent().ancestors;
+    if (was_compared && may_be_copy && KnowsCopyHistory()) port_.make_independent();
     return;
   }
   is_divergent_ = true;
   // A leader that names no pass may have counted copies. Damage that this replica has seen for
   // itself needs no witnesses.
-  const bool is_proven = was_compared || descent.copied_at < damaged_at_;
+  const bool is_proven = was_compared || copy_history.copied_at < damaged_at_;
   if (verdict.kind == ScrubVerdict::Kind::kOutvoted && is_proven) port_.discard();
 }
 
@@ -118,7 +122,7 @@ void Scrubber::EndAlarm() {
 // at their cluster versions, and one more the upgrade, after which none of them can be running.
 void Scrubber::ScheduleAfterUpgrade() {
   constexpr uint32_t kFirstSafeVersion = 4;
-  constexpr Duration kAfterStart = std::chrono::minutes(1);
+  FLOTILLA_LIMIT(Duration, kAfterStart, 1min, 1s);
   const uint32_t version = port_.cluster_version;
   const uint32_t before = std::exchange(seen_version_, version);
   if (before == version) return;
@@ -197,8 +201,9 @@ void Scrubber::ProposePageWhenDue() {
                 [this, term = leader_->term](const WriteReply& reply) {
                   is_proposing_ = false;
                   if (!reply.error.ok() || !HasLeaderStateFor(term)) return;
-                  leader_->pending_page = PendingPage{.index = LogIndex(reply.result.version),
-                                                      .deadline = Now() + kDigestTimeout};
+                  leader_->pending_page =
+                      PendingPage{.index = kv::DigestPageResult::From(reply.result).index,
+                                  .deadline = Now() + kDigestTimeout};
                 });
 }
 
@@ -296,7 +301,7 @@ void Scrubber::EndPass() {
     const bool is_outvoted = outvoted.contains(member);
     if (is_outvoted) verdict.kind = ScrubVerdict::Kind::kOutvoted;
     const bool is_cleared = !is_divergent_ && pass.IsUnanimous() && pass.VouchesFor(member.replica);
-    if (KnowsDescent() && (is_outvoted || is_cleared)) verdict.pass_began = leader_->pass_began;
+    if (KnowsCopyHistory() && (is_outvoted || is_cleared)) verdict.pass_began = leader_->pass_began;
     return verdict;
   };
   // A lost verdict costs time only: the next pass brings another.
@@ -309,7 +314,7 @@ void Scrubber::EndPass() {
 ScrubVerdict Scrubber::StandingVerdict(const raft::Member& to) const {
   using Kind = ScrubVerdict::Kind;
   // A member of release 0.2.0 would count copies when it comes to lead.
-  const Kind alarm = KnowsDescent() ? Kind::kDivergent : Kind::kUndecidable;
+  const Kind alarm = KnowsCopyHistory() ? Kind::kDivergent : Kind::kUndecidable;
   return {.group = shard_,
           .to = to,
           .term = leader_->term,

@@ -5,8 +5,8 @@
 //   leader <--DigestReport---- members; it judges, and proposes the next page
 //   leader --ScrubVerdict----> members, after the last page; an outvoted one stops for good
 //
-// Only a replica's descent is durable. Followers keep the place and the alarm in memory, in case
-// they come to lead.
+// Only a replica's copy history is durable. Followers keep the place and the alarm in memory, in
+// case they come to lead.
 #ifndef FLOTILLA_NODE_SCRUB_SCRUBBER_H_
 #define FLOTILLA_NODE_SCRUB_SCRUBBER_H_
 
@@ -23,7 +23,7 @@
 #include "node/api/options.h"
 #include "node/api/request.h"
 #include "node/api/status.h"
-#include "node/peer/descent.h"
+#include "node/peer/copy_history.h"
 #include "node/peer/envelope.h"
 #include "node/scrub/scrub_pass.h"
 #include "node/scrub/scrub_schedule.h"
@@ -41,7 +41,7 @@ class Scrubber {
     NodeMetrics& metrics;
     const raft::RaftCore& core;
     Applier& applier;
-    const Descent& descent;
+    const CopyHistory& copy_history;
     const uint32_t& cluster_version;
     // Whether a page may be proposed now.
     std::function<bool()> may_propose;
@@ -52,7 +52,7 @@ class Scrubber {
     std::function<void(NodeId to, const PeerItem& item)> send;
     // Stops the replica for good, so that the shard's leader replaces it.
     std::function<void()> discard;
-    // Clears the ancestors in `descent`, durably.
+    // Clears the ancestors in `copy_history`, durably.
     std::function<void()> make_independent;
   };
 
@@ -102,7 +102,7 @@ class Scrubber {
   bool HasLeaderStateFor(Term term) const { return leader_.has_value() && leader_->term == term; }
   // With the periodic passes off, a request activates the leader for the rest of its term.
   bool IsActive() const { return schedule_.is_on() || HasLeaderStateFor(port_.core.term()); }
-  bool KnowsDescent() const;
+  bool KnowsCopyHistory() const;
   MonoTime Now() const { return port_.env.clock.Now(); }
 
   void ScheduleAfterUpgrade();

@@ -38,7 +38,7 @@ Applier::Applier(ShardId shard, ReplicaState state, SequenceSource& sequences, E
       home_(home),
       on_durable_(std::move(on_durable)),
       retired_(retired),
-      folder_(std::move(state.folder)),
+      dir_(std::move(state.dir)),
       holder_(std::make_shared<Holder>()),
       apply_(std::make_unique<CountedSequence>(
           sequences.NewSequence(SequenceSource::Use::kApply, home))),
@@ -53,13 +53,13 @@ Applier::Applier(ShardId shard, ReplicaState state, SequenceSource& sequences, E
 // then everything is closed.
 Applier::~Applier() {
   for (auto& [generation, drafting] : drafts_) {
-    const std::string folder = drafting->folder;
-    retired_.Close(folder, std::move(drafting));
-    retired_.RemoveFolder(folder);
+    const std::string dir = drafting->dir;
+    retired_.Close(dir, std::move(drafting));
+    retired_.RemoveDir(dir);
   }
-  for (auto& [folder, writing] : checkpoints_) {
-    retired_.Close(folder, std::move(writing));
-    retired_.RemoveFolder(folder);
+  for (auto& [dir, writing] : checkpoints_) {
+    retired_.Close(dir, std::move(writing));
+    retired_.RemoveDir(dir);
   }
   if (next_state_.second != nullptr) {
     retired_.Close(next_state_.first, std::move(next_state_.second));
@@ -70,7 +70,7 @@ Applier::~Applier() {
   for (auto* sequence : {&read_, &bulk_}) sequences.push_back(std::move(*sequence));
   std::shared_ptr<storage::Engine> engine = holder_->engine;
   holder_.reset();
-  retired_.Close(std::move(folder_), std::move(engine), std::move(sequences));
+  retired_.Close(std::move(dir_), std::move(engine), std::move(sequences));
 }
 
 std::function<std::shared_ptr<storage::Engine>()> Applier::StateInUse() const {
@@ -219,38 +219,38 @@ void Applier::RenewStats(absl::AnyInvocable<void(storage::EngineStats)> done) {
 // Reads the applied state from the copy, because the engine advances while the copy is made.
 absl::StatusOr<Applier::Copy> Applier::CheckpointNow(storage::Engine& engine,
                                                      storage::EngineSource& engines,
-                                                     const std::string& folder, ShardId shard) {
+                                                     const std::string& dir, ShardId shard) {
   Copy copy;
-  FLOTILLA_ASSIGN_OR_RETURN(copy.note, engine.Checkpoint(folder));
+  FLOTILLA_ASSIGN_OR_RETURN(copy.note, engine.Checkpoint(dir));
   FLOTILLA_ASSIGN_OR_RETURN(const std::unique_ptr<storage::StateReader> rows,
-                            engines.OpenReadOnly(folder, copy.note));
+                            engines.OpenReadOnly(dir, copy.note));
   FLOTILLA_ASSIGN_OR_RETURN(copy.state, kv::LoadApplied(*rows, shard));
   return copy;
 }
 
-void Applier::Checkpoint(storage::EngineSource& engines, const std::string& folder,
+void Applier::Checkpoint(storage::EngineSource& engines, const std::string& dir,
                          absl::AnyInvocable<void(absl::StatusOr<Copy>)> done) {
   FLOTILLA_CHECK(has_state());
   auto result = std::make_shared<absl::StatusOr<Copy>>();
-  FLOTILLA_CHECK(!checkpoints_.contains(folder));
-  const std::shared_ptr<void> writing = checkpoints_[folder] = std::make_shared<bool>();
+  FLOTILLA_CHECK(!checkpoints_.contains(dir));
+  const std::shared_ptr<void> writing = checkpoints_[dir] = std::make_shared<bool>();
   bulk_->Run(
-      [engine = holder_->engine, &engines, folder, shard = shard_, writing,
-       alive = lifetime_.token(), result] {
-        if (!alive.expired()) *result = CheckpointNow(*engine, engines, folder, shard);
+      [engine = holder_->engine, &engines, dir, shard = shard_, writing, alive = lifetime_.token(),
+       result] {
+        if (!alive.expired()) *result = CheckpointNow(*engine, engines, dir, shard);
       },
-      lifetime_.Guard([this, folder, result, done = std::move(done)]() mutable {
-        checkpoints_.erase(folder);
+      lifetime_.Guard([this, dir, result, done = std::move(done)]() mutable {
+        checkpoints_.erase(dir);
         done(std::move(*result));
       }));
 }
 
-void Applier::Replace(std::string folder, Opener open,
+void Applier::Replace(std::string dir, Opener open,
                       absl::AnyInvocable<void(absl::StatusOr<kv::AppliedState>)> done) {
   FLOTILLA_CHECK(!waits_for_space());
   FLOTILLA_CHECK(next_state_.second == nullptr);
   auto opened = std::make_shared<absl::StatusOr<ReplicaState>>();
-  next_state_ = {std::move(folder), opened};
+  next_state_ = {std::move(dir), opened};
   views_.DropUnsaved();
   apply_->Run(
       [holder = holder_, open = std::move(open), opened]() mutable {
@@ -264,8 +264,8 @@ void Applier::Replace(std::string folder, Opener open,
           return;
         }
         // Reads may still be going on in the old one.
-        if (has_state()) retired_.Close(std::move(folder_), std::move(holder_->engine));
-        folder_ = std::move((*opened)->folder);
+        if (has_state()) retired_.Close(std::move(dir_), std::move(holder_->engine));
+        dir_ = std::move((*opened)->dir);
         holder_->engine = std::move((*opened)->engine);
         holder_->machine = std::move((*opened)->machine);
         Listen();

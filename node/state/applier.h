@@ -24,6 +24,7 @@
 #include "base/executor.h"
 #include "base/ids.h"
 #include "base/lifetime.h"
+#include "base/limit.h"
 #include "kv/command.h"
 #include "kv/read.h"
 #include "kv/rows/digest.h"
@@ -119,7 +120,7 @@ class Applier {
 
   // Executes reads on the newest state. `done` gets one result per read, in order; in several calls
   // when they are large, so that few of them are in memory at once.
-  static constexpr size_t kReadResultBytes = 1 << 20;
+  FLOTILLA_LIMIT(size_t, kReadResultBytes, 1 << 20, 1);
   using ReadResults = std::vector<absl::StatusOr<kv::ReadResult>>;
   // Returns shared ownership of the reads, for a caller that needs them again.
   std::shared_ptr<const std::vector<kv::ReadRequest>> Read(
@@ -145,14 +146,14 @@ class Applier {
     kv::AppliedState state;
     std::string note;
   };
-  void Checkpoint(storage::EngineSource& engines, const std::string& folder,
+  void Checkpoint(storage::EngineSource& engines, const std::string& dir,
                   absl::AnyInvocable<void(absl::StatusOr<Copy>)> done);
 
-  // Begins a child's draft (applier_child.cc) in `folder`, identified by `generation`. It
+  // Begins a child's draft (applier_child.cc) in `dir`, identified by `generation`. It
   // supersedes any earlier draft. The applier buffers the entries it applies from now on, and
   // abandons the draft if they exceed `kept_bytes_max` or the shard's version differs. `done` gets
   // the applied index, which must be durable before OpenDraft.
-  void BeginDraft(Generation generation, uint64_t shard_version, std::string folder,
+  void BeginDraft(Generation generation, uint64_t shard_version, std::string dir,
                   uint64_t kept_bytes_max, absl::AnyInvocable<void(LogIndex)> done);
   // Opens the draft, which then follows the state up to the next split, where Apply hands it over.
   // `on_durable` runs whenever more of the draft is durable.
@@ -160,18 +161,19 @@ class Applier {
                  absl::AnyInvocable<void(absl::Status)> done);
   // Abandons the draft. An OpenDraft in progress then fails.
   void CancelDraft(Generation generation);
-  // Drops the draft and its folder. Allowed at any stage except during OpenDraft.
+  // Drops the draft and its directory. Allowed at any stage except during OpenDraft.
   void DropDraft(Generation generation, std::unique_ptr<ChildDraft> taken, Disk& disk);
   // Takes a handed-over draft back from an owner that is destroyed before the applier.
   void TakeBack(Generation generation, std::unique_ptr<ChildDraft> taken);
   // Closes a handed-over draft that is being dropped.
   void CloseDraft(std::unique_ptr<ChildDraft> draft);
-  // The folder is a child's now.
+  // The directory is a child's now.
   void DraftBecameChild(Generation generation) { drafts_.erase(generation); }
 
-  // Makes the folder of a child to come, empty and durable, while the state is still being flushed.
-  void PrepareChild(Disk& disk, std::string folder);
-  // A copy of the durable state at a split, opened as the child's in the folder prepared last.
+  // Makes the directory of a child to come, empty and durable, while the state is still being
+  // flushed.
+  void PrepareChild(Disk& disk, std::string dir);
+  // A copy of the durable state at a split, opened as the child's in the directory prepared last.
   struct Child {
     ReplicaState state;
     std::string note;
@@ -179,14 +181,14 @@ class Applier {
   void MakeChild(Disk& disk, storage::EngineSource& engines,
                  absl::AnyInvocable<void(absl::StatusOr<Child>)> done);
 
-  // After everything applied so far: drops the state and opens another, in `folder`. `done` gets
+  // After everything applied so far: drops the state and opens another, in `dir`. `done` gets
   // where the new one stands.
-  void Replace(std::string folder, Opener open,
+  void Replace(std::string dir, Opener open,
                absl::AnyInvocable<void(absl::StatusOr<kv::AppliedState>)> done);
 
  private:
   struct Drafting {
-    std::string folder;
+    std::string dir;
     // The draft must not be opened: the state may have gone past the split meanwhile.
     std::atomic<bool> given_up = false;
     // On its way from the bulk sequence to the apply sequence.
@@ -208,10 +210,10 @@ class Applier {
     storage::EngineStats stats;
     // The draft that follows the state; only on the apply sequence. Null if absent or abandoned.
     std::shared_ptr<Drafting> drafting;
-    absl::StatusOr<std::string> child_folder;  // only on the apply sequence
+    absl::StatusOr<std::string> child_dir;  // only on the apply sequence
   };
   static absl::StatusOr<Copy> CheckpointNow(storage::Engine& engine, storage::EngineSource& engines,
-                                            const std::string& folder, ShardId shard);
+                                            const std::string& dir, ShardId shard);
   void AdoptDraft(std::shared_ptr<Drafting> drafting, absl::AnyInvocable<void(absl::Status)> done);
   static absl::Status AdoptDraftNow(Holder& holder, const std::shared_ptr<Drafting>& drafting);
   static void GiveUpDraft(Holder& holder);
@@ -238,19 +240,19 @@ class Applier {
   Executor& home_;
   DurableListener on_durable_;
   RetiredStates& retired_;
-  std::string folder_;  // of the state
+  std::string dir_;  // of the state
   std::shared_ptr<Holder> holder_;
   PinnedViews views_;
   ApplyDone retry_;  // null unless waits_for_space
-  // Drafts stay here until their folder is removed or becomes a child's.
+  // Drafts stay here until their directory is removed or becomes a child's.
   std::map<Generation, std::shared_ptr<Drafting>> drafts_;
   std::unique_ptr<CountedSequence> apply_;
   std::unique_ptr<Sequence> read_;
   std::unique_ptr<Sequence> bulk_;
-  // Checkpoints in progress, by folder; each is shared with the job that writes it. The requester
-  // becomes responsible for removing one only when its callback runs.
+  // Checkpoints in progress, by directory; each is shared with the job that writes it. The
+  // requester becomes responsible for removing one only when its callback runs.
   std::map<std::string, std::shared_ptr<void>> checkpoints_;
-  // The state that is being opened in place of this one, with its folder; null: there is none.
+  // The state that is being opened in place of this one, with its directory; null: there is none.
   std::pair<std::string, std::shared_ptr<void>> next_state_;
   // The applier's sequences may outlive it.
   Lifetime lifetime_;

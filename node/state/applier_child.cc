@@ -11,11 +11,11 @@ namespace flotilla::node {
 // --- A draft. It is opened elsewhere, because that takes a while; what is applied meanwhile is
 // kept for it. Closing one may take long as well, so that is bulk work, too.
 
-void Applier::BeginDraft(Generation generation, uint64_t shard_version, std::string folder,
+void Applier::BeginDraft(Generation generation, uint64_t shard_version, std::string dir,
                          uint64_t kept_bytes_max, absl::AnyInvocable<void(LogIndex)> done) {
   FLOTILLA_CHECK(has_state());
   auto drafting = std::make_shared<Drafting>();
-  drafting->folder = std::move(folder);
+  drafting->dir = std::move(dir);
   drafting->kept_bytes_left = kept_bytes_max;
   FLOTILLA_CHECK(!drafts_.contains(generation));
   drafts_[generation] = drafting;
@@ -45,7 +45,7 @@ void Applier::OpenDraft(Generation generation, Disk& disk, storage::EngineSource
        listener = std::move(listener)]() mutable {
         if (drafting->given_up) return;
         drafting->opened =
-            ChildDraft::Open(*engine, shard, disk, engines, drafting->folder, std::move(listener));
+            ChildDraft::Open(*engine, shard, disk, engines, drafting->dir, std::move(listener));
       },
       lifetime_.Guard([this, generation, done = std::move(done)]() mutable {
         AdoptDraft(drafts_.at(generation), std::move(done));
@@ -123,7 +123,7 @@ void Applier::DropDraft(Generation generation, std::unique_ptr<ChildDraft> taken
           drafting->draft.reset();
           drafting->opened = absl::CancelledError();
           // The next start removes any leftovers.
-          (void)disk.RemoveTree(drafting->folder);
+          (void)disk.RemoveTree(drafting->dir);
         },
         lifetime_.Guard([this, generation] { drafts_.erase(generation); }));
   }));
@@ -140,11 +140,11 @@ void Applier::CloseDraft(std::unique_ptr<ChildDraft> draft) {
 
 // --- A copy at the split.
 
-void Applier::PrepareChild(Disk& disk, std::string folder) {
+void Applier::PrepareChild(Disk& disk, std::string dir) {
   apply_->Run(
-      [holder = holder_, &disk, folder = std::move(folder)] {
-        const absl::Status made = MakeDurableFolder(disk, folder);
-        holder->child_folder = made.ok() ? absl::StatusOr<std::string>(folder) : made;
+      [holder = holder_, &disk, dir = std::move(dir)] {
+        const absl::Status made = MakeDurableDir(disk, dir);
+        holder->child_dir = made.ok() ? absl::StatusOr<std::string>(dir) : made;
       },
       [] {});
 }
@@ -160,18 +160,18 @@ void Applier::MakeChild(Disk& disk, storage::EngineSource& engines,
 
 absl::StatusOr<Applier::Child> Applier::MakeChildNow(Holder& holder, Disk& disk,
                                                      storage::EngineSource& engines) {
-  FLOTILLA_ASSIGN_OR_RETURN(const std::string folder, holder.child_folder);
+  FLOTILLA_ASSIGN_OR_RETURN(const std::string dir, holder.child_dir);
   const auto make = [&]() -> absl::StatusOr<Child> {
     Child made;
-    FLOTILLA_ASSIGN_OR_RETURN(made.note, holder.engine->Checkpoint(folder));
-    FLOTILLA_ASSIGN_OR_RETURN(made.state.engine, engines.OpenCopy(folder, made.note));
+    FLOTILLA_ASSIGN_OR_RETURN(made.note, holder.engine->Checkpoint(dir));
+    FLOTILLA_ASSIGN_OR_RETURN(made.state.engine, engines.OpenCopy(dir, made.note));
     made.state.machine = holder.machine->MakeChild();
-    made.state.folder = folder;
+    made.state.dir = dir;
     return made;
   };
   absl::StatusOr<Child> made = make();
   // Leftover hard links would pin the space of tables that the engine later deletes.
-  if (!made.ok()) (void)disk.RemoveTree(folder);
+  if (!made.ok()) (void)disk.RemoveTree(dir);
   return made;
 }
 

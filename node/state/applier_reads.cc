@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/limit.h"
 #include "kv/redis/commands.h"
 #include "node/state/applier.h"
 #include "storage/empty_row_iterator.h"
@@ -23,7 +24,7 @@ size_t BytesOf(const kv::ReadResult& result) {
 }
 
 bool IsSmallLookUp(const kv::ReadRequest& read) {
-  constexpr size_t kFewWords = 64;
+  FLOTILLA_LIMIT(size_t, kFewWords, 64, 1);
   if (const auto* copy = std::get_if<kv::redis::CopyKeys>(&read.operation)) {
     return copy->ByteSize() <= kFewWords * sizeof(std::string);
   }

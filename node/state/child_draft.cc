@@ -5,29 +5,29 @@
 
 #include "base/check.h"
 #include "base/status_macros.h"
-#include "storage/durable_folder.h"
+#include "storage/durable_dir.h"
 
 namespace flotilla::node {
 
-absl::Status MakeDurableFolder(Disk& disk, const std::string& folder) {
-  FLOTILLA_RETURN_IF_ERROR(disk.RemoveTree(folder));
-  FLOTILLA_RETURN_IF_ERROR(disk.CreateFolder(ParentFolder(folder)));
-  FLOTILLA_RETURN_IF_ERROR(disk.CreateFolder(folder));
-  const absl::Status synced = storage::SyncFolderAndParents(disk, folder);
+absl::Status MakeDurableDir(Disk& disk, const std::string& dir) {
+  FLOTILLA_RETURN_IF_ERROR(disk.RemoveTree(dir));
+  FLOTILLA_RETURN_IF_ERROR(disk.CreateDir(ParentDir(dir)));
+  FLOTILLA_RETURN_IF_ERROR(disk.CreateDir(dir));
+  const absl::Status synced = storage::SyncDirAndParents(disk, dir);
   // A sync after a failed sync is unreliable (fsyncgate).
   return synced.ok() ? synced : absl::DataLossError(synced.message());
 }
 
 absl::StatusOr<std::unique_ptr<ChildDraft>> ChildDraft::Open(
     storage::Engine& parent, ShardId shard, Disk& disk, storage::EngineSource& engines,
-    const std::string& folder, absl::AnyInvocable<void()> on_durable) {
-  FLOTILLA_RETURN_IF_ERROR(MakeDurableFolder(disk, folder));
-  FLOTILLA_ASSIGN_OR_RETURN(const std::string note, parent.Checkpoint(folder));
+    const std::string& dir, absl::AnyInvocable<void()> on_durable) {
+  FLOTILLA_RETURN_IF_ERROR(MakeDurableDir(disk, dir));
+  FLOTILLA_ASSIGN_OR_RETURN(const std::string note, parent.Checkpoint(dir));
   std::unique_ptr<ChildDraft> draft(new ChildDraft);
-  FLOTILLA_ASSIGN_OR_RETURN(draft->state_.engine, engines.OpenCopy(folder, note));
+  FLOTILLA_ASSIGN_OR_RETURN(draft->state_.engine, engines.OpenCopy(dir, note));
   FLOTILLA_ASSIGN_OR_RETURN(draft->state_.machine,
                             kv::StateMachine::Load(*draft->state_.engine, shard));
-  draft->state_.folder = folder;
+  draft->state_.dir = dir;
   draft->state_.engine->SetDurableListener(
       [listener = std::move(on_durable)](const storage::DurablePoint&) mutable { listener(); });
   return draft;

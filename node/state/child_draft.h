@@ -24,8 +24,8 @@
 
 namespace flotilla::node {
 
-// Makes the folder, or empties it; afterwards it is there also after a crash.
-absl::Status MakeDurableFolder(Disk& disk, const std::string& folder);
+// Makes the directory, or empties it; afterwards it is there also after a crash.
+absl::Status MakeDurableDir(Disk& disk, const std::string& dir);
 
 // All calls block, but for durable(), and belong on sequences; one at a time.
 class ChildDraft {
@@ -35,7 +35,7 @@ class ChildDraft {
   static absl::StatusOr<std::unique_ptr<ChildDraft>> Open(storage::Engine& parent, ShardId shard,
                                                           Disk& disk,
                                                           storage::EngineSource& engines,
-                                                          const std::string& folder,
+                                                          const std::string& dir,
                                                           absl::AnyInvocable<void()> on_durable);
 
   // Applies those of the entries that the copy does not have yet. After an error it is of no use.

@@ -3,22 +3,24 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/limit.h"
+
 namespace flotilla::node {
 
 namespace {
 
 // If all disks hang at once, the gap lets each node learn of its peers' stalls before it looks for
 // one to take its leaderships.
-constexpr Duration kDiskStalledAfter = std::chrono::seconds(2);
-constexpr Duration kDiskHungAfter = std::chrono::seconds(5);
+FLOTILLA_LIMIT(Duration, kDiskStalledAfter, 2s, 1s);
+FLOTILLA_LIMIT(Duration, kDiskHungAfter, 5s, 3s);
 
-constexpr Duration kDiskSampleInterval = std::chrono::seconds(1);
-constexpr Duration kDiskReportLife = std::chrono::seconds(5);
+FLOTILLA_LIMIT(Duration, kDiskSampleInterval, 1s, 250ms);
+FLOTILLA_LIMIT(Duration, kDiskReportLife, 5s, 2s);
 // The median of this many samples ignores a burst, such as a compaction.
-constexpr size_t kDiskSamples = 15;
-constexpr size_t kDiskSamplesMin = 5;
+FLOTILLA_LIMIT(size_t, kDiskSamples, 15, 5);
+FLOTILLA_LIMIT(size_t, kDiskSamplesMin, 5, 2);
 // Disks that slow down together show it a few seconds apart.
-constexpr int kSlowSamplesMin = 5;
+FLOTILLA_LIMIT(int, kSlowSamplesMin, 5, 2);
 // A slow disk takes this many times as long as the peers' disks, and long enough to matter.
 constexpr int kSlowDiskFactor = 5;
 constexpr Duration kSlowSyncMin = std::chrono::milliseconds(20);

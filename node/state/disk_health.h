@@ -1,5 +1,5 @@
 // Decides whether a node's disk is slow or hung. Neither fault causes an error, so both are told
-// from timing. NodeImpl owns it and feeds it, and the replicas read it, on the node's executor.
+// from timing. DiskMonitor feeds it, and the replicas read it, on the node's executor.
 //
 // A disk is stalled before it counts as hung. A stall only makes requests and leaders avoid the
 // node, which costs little if it passes.

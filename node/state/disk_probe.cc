@@ -1,12 +1,13 @@
 #include "node/state/disk_probe.h"
 
+#include "base/limit.h"
 #include "base/status_macros.h"
 
 namespace flotilla::node {
 
 namespace {
 
-constexpr Duration kDiskProbeInterval = std::chrono::seconds(1);
+FLOTILLA_LIMIT(Duration, kDiskProbeInterval, 1s, 250ms);
 
 // The file stays open, so that the probe times what the log does: a write and a sync.
 absl::Status WriteProbeFile(Disk& disk, const std::string& path, std::unique_ptr<File>& file) {
@@ -20,10 +21,10 @@ absl::Status WriteProbeFile(Disk& disk, const std::string& path, std::unique_ptr
 }  // namespace
 
 // Like the log, the probe has a thread of its own, so that it never waits behind other work.
-DiskProbe::DiskProbe(Disk& disk, const std::string& data_folder, const Clock& clock,
+DiskProbe::DiskProbe(Disk& disk, const std::string& data_dir, const Clock& clock,
                      SequenceSource& sequences, Executor& home)
     : disk_(disk),
-      path_(JoinPath(data_folder, "PROBE")),
+      path_(JoinPath(data_dir, "PROBE")),
       clock_(clock),
       started_(clock.Now()),
       sequence_(sequences.NewSequence(SequenceSource::Use::kLog, home)) {}

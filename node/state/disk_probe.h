@@ -1,7 +1,7 @@
 // Times a small write and its sync once a second. The log's own syncs would not do: an idle node
 // has none, and their time depends on the size of the batch.
 //
-// NodeImpl owns the probe and calls it on the node's executor.
+// DiskMonitor owns the probe and calls it on the node's executor.
 #ifndef FLOTILLA_NODE_STATE_DISK_PROBE_H_
 #define FLOTILLA_NODE_STATE_DISK_PROBE_H_
 
@@ -17,8 +17,8 @@ namespace flotilla::node {
 
 class DiskProbe {
  public:
-  DiskProbe(Disk& disk, const std::string& data_folder, const Clock& clock,
-            SequenceSource& sequences, Executor& home);
+  DiskProbe(Disk& disk, const std::string& data_dir, const Clock& clock, SequenceSource& sequences,
+            Executor& home);
 
   // Returns what is known so far, and starts the next probe if it is due.
   DiskTiming Tick();

@@ -8,6 +8,7 @@
 #include <optional>
 
 #include "base/clock.h"
+#include "base/limit.h"
 #include "kv/applied_state.h"
 #include "kv/commands/history_operations.h"
 #include "node/api/options.h"
@@ -16,15 +17,15 @@ namespace flotilla::node {
 
 class HistoryPace {
  public:
-  // Returns the command for the next page, if one is due. Call EndPage when it is answered.
+  // Returns the command for the next page, if one is due. Call EndPage before the next call.
   std::optional<kv::TrimHistory> BeginPage(const kv::AppliedState& applied,
                                            const NodeOptions& options, MonoTime now,
                                            bool disk_low = false) {
     // Deleting keys would free no space while the history keeps their values.
-    constexpr uint64_t kBytesOnLowDisk = 1 << 20;
-    constexpr uint32_t kRowsPerPage = 4096;
-    constexpr Duration kBetweenPages = std::chrono::milliseconds(10);
-    if (applied.history.empty() || is_running_ || now < last_page_ + kBetweenPages) {
+    static constexpr uint64_t kBytesOnLowDisk = 1 << 20;
+    FLOTILLA_LIMIT(uint32_t, kRowsPerPage, 4096, 1);
+    FLOTILLA_LIMIT(Duration, kBetweenPages, 10ms, 1ms);
+    if (applied.history.empty() || now < last_page_ + kBetweenPages) {
       return std::nullopt;
     }
     // History ages by session time, to which one entry adds a tenth of the idle expiry at most.
@@ -33,7 +34,6 @@ class HistoryPace {
     const bool is_due = has_backlog_ || applied.history.bytes > options.history_bytes ||
                         now >= last_page_ + interval;
     if (!is_due) return std::nullopt;
-    is_running_ = true;
     last_page_ = now;
     // The margin keeps a busy shard from trimming a few rows at a time.
     const uint64_t keep_bytes = options.history_bytes - options.history_bytes / 32;
@@ -43,14 +43,10 @@ class HistoryPace {
         .rows = kRowsPerPage};
   }
 
-  void EndPage(bool has_backlog) {
-    is_running_ = false;
-    has_backlog_ = has_backlog;
-  }
+  void EndPage(bool has_backlog) { has_backlog_ = has_backlog; }
 
  private:
   MonoTime last_page_{};
-  bool is_running_ = false;
   bool has_backlog_ = false;
 };
 

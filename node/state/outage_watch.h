@@ -1,5 +1,5 @@
 // Tells whether a replica may have missed time since the last command in its log. If it leads then,
-// it must ask the wall clocks how long that was (decision 25). ReplicaRequests owns it.
+// it must ask the wall clocks how long that was (decision 25). ReplicaWrites owns it.
 //
 // A needless suspicion is harmless: the shard counts from its last entry, so no time counts twice.
 #ifndef FLOTILLA_NODE_STATE_OUTAGE_WATCH_H_

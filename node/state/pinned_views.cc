@@ -4,6 +4,8 @@
 #include <tuple>
 #include <vector>
 
+#include "base/limit.h"
+
 namespace flotilla::node {
 
 void PinnedViews::Pin(const std::shared_ptr<const PinnedView>& view, MonoTime now) {
@@ -38,7 +40,7 @@ std::vector<std::shared_ptr<const PinnedView>> PinnedViews::All() const {
 }
 
 bool PinnedViews::TakeRenewal(uint64_t number, MonoTime now) {
-  constexpr Duration kBetweenRenewals = std::chrono::seconds(5);
+  FLOTILLA_LIMIT(Duration, kBetweenRenewals, 5s, 100ms);
   MonoTime& renewed_at = views_.at(number).renewed_at;
   if (now < renewed_at + kBetweenRenewals) return false;
   renewed_at = now;

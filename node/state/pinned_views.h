@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "base/clock.h"
+#include "base/limit.h"
 #include "kv/state_machine.h"
 #include "storage/engine.h"
 
@@ -30,7 +31,7 @@ struct PinnedView {
 class PinnedViews {
  public:
   // A view keeps compactions from freeing space.
-  static constexpr size_t kMaxViews = 64;
+  FLOTILLA_LIMIT(size_t, kMaxViews, 64, 16);
   static constexpr Duration kLongestUnused = std::chrono::minutes(1);
 
   // Pins the view under each of its numbers. If there are too many, the user with the most loses

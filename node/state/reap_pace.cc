@@ -1,25 +1,26 @@
 #include "node/state/reap_pace.h"
 
 #include <algorithm>
-#include <chrono>
+
+#include "base/limit.h"
 
 namespace flotilla::node {
 
 namespace {
 
-constexpr Duration kBetweenReaps = std::chrono::milliseconds(10);
-constexpr Duration kBetweenStuckReaps = std::chrono::milliseconds(100);
-constexpr uint64_t kFewestReapRows = 64;
-constexpr uint64_t kMostBacklogRows = 4096;
+FLOTILLA_LIMIT(Duration, kBetweenReaps, 10ms, 2ms);
+FLOTILLA_LIMIT(Duration, kBetweenStuckReaps, 100ms, 20ms);
+FLOTILLA_LIMIT(uint64_t, kFewestReapRows, 64, 2);
+FLOTILLA_LIMIT(uint64_t, kMostBacklogRows, 4096, 64);
 // An entry holds about 100,000 of the smallest fields.
-constexpr uint64_t kMostReapRows = 256 << 10;
+FLOTILLA_LIMIT(uint64_t, kMostReapRows, 256 << 10, 8);
 // A page that finishes about a thousand hashes spends the whole budget of its entry, and delays
 // the commands of clients.
-constexpr uint64_t kManyHashes = 256;
+FLOTILLA_LIMIT(uint64_t, kManyHashes, 256, 1);
 
-constexpr Duration kBetweenSearches = std::chrono::seconds(1);
-constexpr uint64_t kFewestChecks = 128;
-constexpr uint64_t kMostChecks = 4096;
+FLOTILLA_LIMIT(Duration, kBetweenSearches, 1s, 100ms);
+FLOTILLA_LIMIT(uint64_t, kFewestChecks, 128, 8);
+FLOTILLA_LIMIT(uint64_t, kMostChecks, 4096, 8);
 constexpr uint64_t kWritesPerCheck = 32;
 // A search hurries while it needs no more checks than this to find a leftover.
 constexpr uint64_t kChecksPerLeftover = 4;

@@ -11,11 +11,11 @@ constexpr uint64_t kStepsMax = 256;
 
 }  // namespace
 
-absl::Status CheckNoRecoveryIsPending(Disk& disk, const std::string& data_folder) {
+absl::Status CheckNoRecoveryIsPending(Disk& disk, const std::string& data_dir) {
   FLOTILLA_ASSIGN_OR_RETURN(const bool pending,
-                            disk.Exists(JoinPath(data_folder, kPendingRecoveryFile)));
+                            disk.Exists(JoinPath(data_dir, kPendingRecoveryFile)));
   if (!pending) return absl::OkStatus();
-  return absl::FailedPreconditionError("a recovery of " + data_folder +
+  return absl::FailedPreconditionError("a recovery of " + data_dir +
                                        " was interrupted: run flotilla debug recover again");
 }
 

@@ -1,5 +1,5 @@
 // What a running node must know of offline recoveries (node/recovery/, decision 32): how a
-// recovered cluster's id follows from its former one, and whether a folder is half recovered.
+// recovered cluster's id follows from its former one, and whether a directory is half recovered.
 #ifndef FLOTILLA_NODE_STATE_RECOVERY_MARKS_H_
 #define FLOTILLA_NODE_STATE_RECOVERY_MARKS_H_
 
@@ -13,13 +13,13 @@
 
 namespace flotilla::node {
 
-// Exists in a data folder from the first change of a recovery until its last.
+// Exists in a data directory from the first change of a recovery until its last.
 inline constexpr std::string_view kPendingRecoveryFile = "RECOVERY";
 // The same file afterwards. A node only reports that it exists (docs/health.md).
 inline constexpr std::string_view kFinishedRecoveryFile = "RECOVERED";
 
-// kFailedPrecondition while a recovery of the data folder is unfinished.
-absl::Status CheckNoRecoveryIsPending(Disk& disk, const std::string& data_folder);
+// kFailedPrecondition while a recovery of the data directory is unfinished.
+absl::Status CheckNoRecoveryIsPending(Disk& disk, const std::string& data_dir);
 
 // The id of a cluster after a recovery. `variant` tells apart two recoveries of one cluster from
 // different survivors, whose nodes must refuse each other.

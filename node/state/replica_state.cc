@@ -5,12 +5,12 @@
 namespace flotilla::node {
 
 absl::StatusOr<ReplicaState> OpenReplicaState(storage::EngineSource& engines,
-                                              const std::string& folder, std::string_view note,
+                                              const std::string& dir, std::string_view note,
                                               ShardId shard) {
   ReplicaState state;
-  FLOTILLA_ASSIGN_OR_RETURN(state.engine, engines.Open(folder, note, /*create=*/false));
+  FLOTILLA_ASSIGN_OR_RETURN(state.engine, engines.Open(dir, note, /*create=*/false));
   FLOTILLA_ASSIGN_OR_RETURN(state.machine, kv::StateMachine::Load(*state.engine, shard));
-  state.folder = folder;
+  state.dir = dir;
   return state;
 }
 

@@ -17,10 +17,10 @@ struct ReplicaState {
   // Shared with reads that run while a snapshot replaces the engine.
   std::shared_ptr<storage::Engine> engine;
   std::unique_ptr<kv::StateMachine> machine;
-  std::string folder;  // the engine's
+  std::string dir;  // the engine's
 };
 absl::StatusOr<ReplicaState> OpenReplicaState(storage::EngineSource& engines,
-                                              const std::string& folder, std::string_view note,
+                                              const std::string& dir, std::string_view note,
                                               ShardId shard);
 
 }  // namespace flotilla::node

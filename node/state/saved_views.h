@@ -7,30 +7,39 @@
 #include <map>
 #include <memory>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
 #include "absl/functional/function_ref.h"
+#include "absl/status/statusor.h"
 #include "base/disk.h"
 #include "base/executor.h"
 #include "base/ids.h"
 #include "base/lifetime.h"
+#include "kv/state_machine.h"
 #include "node/api/environment.h"
 #include "node/state/pinned_views.h"
 #include "node/state/retired_states.h"
 
 namespace flotilla::node {
 
+// The contents of a saved view's file VIEW.
+struct ViewFile {
+  std::string engine_note;
+  kv::ViewToPin pinned_as;
+};
+std::string EncodeViewFile(const ViewFile& file);
+// kDataLoss when damaged, kUnimplemented when newer.
+absl::StatusOr<ViewFile> DecodeViewFile(std::string_view bytes);
+
 class SavedViews {
  public:
   using View = std::shared_ptr<const PinnedView>;
 
-  SavedViews(const std::string& data_folder, NodeEnvironment& env, RetiredStates& retired,
+  SavedViews(const std::string& data_dir, NodeEnvironment& env, RetiredStates& retired,
              Sequence& sequence)
-      : folder_(JoinPath(data_folder, "views")),
-        env_(env),
-        retired_(retired),
-        sequence_(sequence) {}
+      : dir_(JoinPath(data_dir, "views")), env_(env), retired_(retired), sequence_(sequence) {}
 
   // Opens what the last process has saved. Blocking.
   std::vector<View> Load();
@@ -44,13 +53,13 @@ class SavedViews {
   bool Save(absl::FunctionRef<absl::StatusOr<bool>(ShardId, LogIndex)> flush);
 
  private:
-  void LogLoss(const std::string& folder, const absl::Status& why);
+  void LogLoss(const std::string& dir, const absl::Status& why);
 
-  const std::string folder_;
+  const std::string dir_;
   NodeEnvironment& env_;
   RetiredStates& retired_;
   Sequence& sequence_;
-  // Both are by folder.
+  // Both are by directory.
   std::map<std::string, std::shared_ptr<PinnedView>> loaded_;
   std::map<std::string, View> queued_;
   int saving_ = 0;

@@ -10,6 +10,7 @@
 #include <optional>
 
 #include "base/clock.h"
+#include "base/limit.h"
 #include "kv/applied_state.h"
 #include "kv/command.h"
 
@@ -43,7 +44,7 @@ class ShardClock {
     const uint64_t wait =
         std::min(expiry.first_deadline_ms + 1 - expiry.clock_ms, Millis(kv::kLongestTick));
     // Other entries serve as ticks, but only a reap notices that the last deadline was removed.
-    constexpr Duration kBetweenReapsMax = std::chrono::seconds(10);
+    FLOTILLA_LIMIT(Duration, kBetweenReapsMax, 10s, 1s);
     return std::clamp(counted_until_ + std::chrono::milliseconds(wait), earliest,
                       earliest + kBetweenReapsMax);
   }

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/limit.h"
+
 namespace flotilla::node {
 
 std::optional<GarbageLimit> SpaceWatch::BeginPass(MonoTime now, uint64_t state_bytes, bool disk_low,
@@ -36,7 +38,7 @@ std::optional<GarbageLimit> SpaceWatch::BeginPass(MonoTime now, uint64_t state_b
 
 void SpaceWatch::EndPass(MonoTime now, const ReclaimResult& result) {
   using Kind = ReclaimResult::Kind;
-  constexpr int kMostDoublings = 6;
+  FLOTILLA_LIMIT(int, kMostDoublings, 6, 1);
   // Measuring takes at most this part of the time, as far as the longest pause allows.
   constexpr int kTimePerMeasuring = 500;
   const Duration interval = options_.reclaim_interval;

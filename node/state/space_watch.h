@@ -8,6 +8,7 @@
 #include <optional>
 
 #include "base/clock.h"
+#include "base/limit.h"
 #include "node/api/options.h"
 #include "node/state/space_reclaimer.h"
 
@@ -17,7 +18,7 @@ class SpaceWatch {
  public:
   // A state may keep as much garbage as is written to it in this many intervals. The engine's own
   // compactions remove that much under a steady load, and a rewrite would only slow the load down.
-  static constexpr int kIntervalsOfWrites = 4;
+  FLOTILLA_LIMIT(int, kIntervalsOfWrites, 4, 1);
 
   // The options outlive this.
   SpaceWatch(const NodeOptions& options, MonoTime now)
@@ -39,7 +40,7 @@ class SpaceWatch {
   void EndPass(MonoTime now, const ReclaimResult& result);
 
  private:
-  static constexpr int kMostSpared = 11;
+  FLOTILLA_LIMIT(int, kMostSpared, 11, 1);
 
   const NodeOptions& options_;
   uint64_t written_bytes_ = 0;  // since `counted_from_`

@@ -7,13 +7,14 @@
 #include <cstdint>
 
 #include "base/clock.h"
+#include "base/limit.h"
 
 namespace flotilla::node {
 
 class ByteRate {
  public:
   // After a pause so much may leave at once; enough that a late timer costs no throughput.
-  static constexpr Duration kBurst = std::chrono::milliseconds(50);
+  FLOTILLA_LIMIT(Duration, kBurst, 50ms, 10ms);
 
   // 0: no limit. The clock outlives this.
   ByteRate(uint64_t bytes_per_second, const Clock& clock);

@@ -4,7 +4,11 @@
 #include <chrono>
 #include <utility>
 
+#include "base/check.h"
+#include "base/limit.h"
+#include "kv/typed_results.h"
 #include "node/api/errors.h"
+#include "sharding/slot_cover.h"
 
 namespace flotilla::node {
 
@@ -12,14 +16,14 @@ namespace {
 
 // A transaction is aborted unless all shards have voted this long after it began. Shards that are
 // known to be slow get longer.
-constexpr Duration kVotingLimit = std::chrono::seconds(1);
+FLOTILLA_LIMIT(Duration, kVotingLimit, 1s, 500ms);
 // The other shards hear of an abort only if it is logged in this time. Otherwise they must ask.
-constexpr Duration kAbortLimit = std::chrono::seconds(10);
+FLOTILLA_LIMIT(Duration, kAbortLimit, 10s, 100ms);
 // A prepare stops waiting for locks this long before the voting ends, so that its vote arrives in
 // time.
-constexpr Duration kTimeToVote = std::chrono::milliseconds(200);
+FLOTILLA_LIMIT(Duration, kTimeToVote, 200ms, 20ms);
 // A prepare that may be part of a deadlock waits this long for its locks.
-constexpr Duration kShortLockWait = std::chrono::milliseconds(20);
+FLOTILLA_LIMIT(Duration, kShortLockWait, 20ms, 1ms);
 
 // Whatever has become of a prepare, the transaction is aborted. The error must not send its caller
 // to that other shard.
@@ -46,14 +50,14 @@ void Coordinator::Run(PendingWrite write, kv::TxnBody body, bool has_session) {
 
 void Coordinator::Begin(std::unique_ptr<Call> call) {
   const Call& begun = *call;
-  const sharding::Arc& arc = context_.applied.descriptor.arc;
-  const std::vector<sharding::Arc> slots = begun.body.Slots();
+  const sharding::SlotRange& slot_range = context_.applied.descriptor.slot_range;
+  const std::vector<sharding::SlotRange> slots = begun.body.Slots();
   PendingWrite attempt = AttemptOf(
       begun.write, lifetime_.Guard([this, call = std::move(call)](WriteReply reply) mutable {
         OnBegun(std::move(call), std::move(reply));
       }));
   // Unless the shard splits first, such a transaction commits at once and takes no locks.
-  if (arc.Contains(slots.back().last)) return context_.propose(std::move(attempt));
+  if (slot_range.Contains(slots.back().last)) return context_.propose(std::move(attempt));
   waiters_.AddBegin(std::move(attempt), begun.body);
 }
 
@@ -62,15 +66,16 @@ void Coordinator::OnBegun(std::unique_ptr<Call> call, WriteReply reply) {
   if (!reply.error.ok() || reply.result.code != kv::ResultCode::kPrepared) {
     return call->write.Answer(std::move(reply));
   }
-  const kv::TxnId id = reply.result.votes.front().id;
+  const kv::TxnId id = kv::VoteOf(reply.result).id;
+  FLOTILLA_CHECK(id.home == reply.result.slot_range->first && !preparing_.contains(id));
   const kv::TxnBody& body = call->body;
   const MonoTime deadline = call->write.request.context.deadline;
   Attempt attempt{.call = std::move(call),
                   .tally = kv::TxnTally(body, context_.applied.limits),
                   .give_up_at = std::min(deadline, context_.Now() + kVotingLimit),
                   .unvoted = body.Slots(),
-                  .maybe_locked = {*reply.result.arc}};
-  RemoveSlots(attempt.unvoted, *reply.result.arc);
+                  .maybe_locked = {*reply.result.slot_range}};
+  RemoveSlots(attempt.unvoted, *reply.result.slot_range);
   attempt.tally.Add(std::move(reply.result));
   const int64_t shards = std::ssize(context_.router.DivideByShard(attempt.unvoted));
   attempt.is_in_order = attempt.call->is_retry || shards == 1;
@@ -83,14 +88,15 @@ void Coordinator::OnBegun(std::unique_ptr<Call> call, WriteReply reply) {
 
 // A shard that has split votes for its first slots only, and the next round asks for the rest.
 void Coordinator::Prepare(const kv::TxnId& id, Attempt& attempt) {
-  std::vector<sharding::Arc> shards = context_.router.DivideByShard(attempt.unvoted);
+  std::vector<sharding::SlotRange> shards = context_.router.DivideByShard(attempt.unvoted);
   Duration wait = kShortLockWait;
+  FLOTILLA_CHECK(attempt.awaited == 0 && !shards.empty());
   if (attempt.is_in_order) {
     shards.resize(1);
     wait = std::max(wait, attempt.give_up_at - kTimeToVote - context_.Now());
   }
   attempt.awaited = shards.size();
-  for (const sharding::Arc& shard : shards) {
+  for (const sharding::SlotRange& shard : shards) {
     // The last reply may end the attempt before its call returns.
     context_.SendStep(
         kv::PrepareTxn{.id = id,
@@ -104,14 +110,17 @@ void Coordinator::Prepare(const kv::TxnId& id, Attempt& attempt) {
   }
 }
 
-void Coordinator::OnVote(const kv::TxnId& id, const sharding::Arc& asked, WriteReply reply) {
+void Coordinator::OnVote(const kv::TxnId& id, const sharding::SlotRange& asked, WriteReply reply) {
   const auto found = preparing_.find(id);
   if (found == preparing_.end()) return;
   Attempt& attempt = found->second;
+  FLOTILLA_CHECK_GT(attempt.awaited, size_t{0});
   const bool is_prepared = reply.error.ok() && reply.result.code == kv::ResultCode::kPrepared;
   if (is_prepared) {
-    attempt.maybe_locked.push_back(*reply.result.arc);
-    RemoveSlots(attempt.unvoted, *reply.result.arc);
+    FLOTILLA_CHECK(kv::VoteOf(reply.result).id == id);
+    FLOTILLA_CHECK(reply.result.slot_range->first == asked.first);
+    attempt.maybe_locked.push_back(*reply.result.slot_range);
+    RemoveSlots(attempt.unvoted, *reply.result.slot_range);
   } else if (reply.error.ok() && !kv::IsRecorded(reply.result.code)) {
     reply.error = InvalidRequest(absl::InvalidArgumentError("a shard has refused its part"));
   }
@@ -132,14 +141,18 @@ void Coordinator::OnVote(const kv::TxnId& id, const sharding::Arc& asked, WriteR
 }
 
 void Coordinator::Decide(const kv::TxnId& id, Attempt attempt) {
-  std::vector<sharding::Arc>& locked = attempt.maybe_locked;
-  std::ranges::sort(locked, {}, &sharding::Arc::first);
+  std::vector<sharding::SlotRange>& locked = attempt.maybe_locked;
+  std::ranges::sort(locked, {}, &sharding::SlotRange::first);
   const auto give_up = [&](Error why) {
     finisher_.Decide({.id = id}, std::move(locked), context_.Now() + kAbortLimit, nullptr);
     RetryOrFail(std::move(attempt.call), std::move(why));
   };
   if (attempt.failure.has_value() && !attempt.tally.is_settled()) return give_up(*attempt.failure);
   auto [answer, prepares] = std::move(attempt.tally).Decide();
+  const bool is_unanimous = attempt.unvoted.empty() && !attempt.failure.has_value();
+  FLOTILLA_CHECK_MSG(prepares.empty() || is_unanimous, "a commit lacks the vote of a shard");
+  FLOTILLA_CHECK(prepares.empty() ||
+                 (answer.code == kv::ResultCode::kOk && answer.conditions_held));
   // Only a session needs the answer in the log, where the values of a read would fill the disk.
   kv::DecideTxn decide{id,
                        attempt.call->has_session ? kv::EncodeResult(answer) : kv::EncodeResult({}),
@@ -160,9 +173,10 @@ void Coordinator::Decide(const kv::TxnId& id, Attempt attempt) {
 void Coordinator::OnDecided(std::unique_ptr<Call> call, kv::CommandResult answer,
                             WriteReply reply) {
   if (!reply.error.ok()) return call->write.Answer(std::move(reply));
+  const auto decided = kv::DecideTxnResult::From(reply.result);
   // The session has refused the answer, or the record was aborted. Another BeginTxn tells which.
-  if (!reply.result.conditions_held) return RetryOrFail(std::move(call), TxnConflict());
-  if (!reply.result.votes.empty()) context_.metrics.txns_committed.Add();
+  if (!decided.is_answer_accepted) return RetryOrFail(std::move(call), TxnConflict());
+  if (decided.is_committed()) context_.metrics.txns_committed.Add();
   call->write.Answer({.error = {}, .result = std::move(answer)});
 }
 

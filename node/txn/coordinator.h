@@ -20,14 +20,14 @@
 #include "kv/txn_tally.h"
 #include "node/requests/pending_request.h"
 #include "node/txn/finisher.h"
-#include "node/txn/lock_waiters.h"
 #include "node/txn/txn_context.h"
+#include "node/txn/txn_lock_waiters.h"
 
 namespace flotilla::node {
 
 class Coordinator {
  public:
-  Coordinator(const TxnContext& context, LockWaiters& waiters, Finisher& finisher)
+  Coordinator(const TxnContext& context, TxnLockWaiters& waiters, Finisher& finisher)
       : context_(context), waiters_(waiters), finisher_(finisher) {}
 
   // `body` is that of the BeginTxn in `write`.
@@ -50,8 +50,8 @@ class Coordinator {
     MonoTime give_up_at;
     // The deadline of every prepare, by which each shard knows when the voting is over.
     MonoTime voting_ends_at{};
-    std::vector<sharding::Arc> unvoted;
-    std::vector<sharding::Arc> maybe_locked{};
+    std::vector<sharding::SlotRange> unvoted;
+    std::vector<sharding::SlotRange> maybe_locked{};
     bool is_in_order = false;
     size_t awaited = 0;
     std::optional<Error> failure{};
@@ -60,13 +60,13 @@ class Coordinator {
   void Begin(std::unique_ptr<Call> call);
   void OnBegun(std::unique_ptr<Call> call, WriteReply reply);
   void Prepare(const kv::TxnId& id, Attempt& attempt);
-  void OnVote(const kv::TxnId& id, const sharding::Arc& asked, WriteReply reply);
+  void OnVote(const kv::TxnId& id, const sharding::SlotRange& asked, WriteReply reply);
   void Decide(const kv::TxnId& id, Attempt attempt);
   void OnDecided(std::unique_ptr<Call> call, kv::CommandResult answer, WriteReply reply);
   void RetryOrFail(std::unique_ptr<Call> call, Error error);
 
   const TxnContext& context_;
-  LockWaiters& waiters_;
+  TxnLockWaiters& waiters_;
   Finisher& finisher_;
   std::map<kv::TxnId, Attempt> preparing_;
   Lifetime lifetime_;

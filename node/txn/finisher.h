@@ -26,7 +26,7 @@ class Finisher {
 
   // `slots` are those that may have locks. `done` gets the result of the DecideTxn, and may be
   // null.
-  void Decide(kv::DecideTxn decide, std::vector<sharding::Arc> slots, MonoTime deadline,
+  void Decide(kv::DecideTxn decide, std::vector<sharding::SlotRange> slots, MonoTime deadline,
               WriteDone done);
 
   // Only the leader calls these two.
@@ -41,14 +41,14 @@ class Finisher {
  private:
   struct Job {
     uint64_t serial = 0;  // tells the replies for this job from those for an earlier one
-    std::vector<sharding::Arc> unfinished{};
+    std::vector<sharding::SlotRange> unfinished{};
     std::shared_ptr<const kv::TxnRecord> committed{};  // null: undecided or aborted
     std::vector<kv::LogPosition> finishes{};
     size_t awaited = 0;
     bool has_failed = false;  // in this round; the next tick starts another
   };
 
-  Job& AddJob(const kv::TxnId& id, std::vector<sharding::Arc> slots);
+  Job& AddJob(const kv::TxnId& id, std::vector<sharding::SlotRange> slots);
   Job* FindJob(const kv::TxnId& id, uint64_t serial);
   void OnDecided(const kv::TxnId& id, uint64_t serial, const WriteReply& reply);
   void BeginRound(const kv::TxnId& id, Job& job);

@@ -5,7 +5,9 @@
 #include <memory>
 #include <utility>
 
+#include "base/limit.h"
 #include "kv/lock_table.h"
+#include "kv/typed_results.h"
 #include "node/api/errors.h"
 
 namespace flotilla::node {
@@ -14,7 +16,7 @@ namespace {
 
 // Only the leader that took a hold knew its limit. It may have handed over because its disk is
 // slow.
-constexpr Duration kInheritedHoldLimit = std::chrono::seconds(2);
+FLOTILLA_LIMIT(Duration, kInheritedHoldLimit, 2s, 50ms);
 
 Error HoldHasEnded() {
   return Overloaded("the transactions in its range did not finish within the time of a hold");
@@ -46,8 +48,8 @@ void HoldKeeper::Check() {
 
 void HoldKeeper::AnswerWhenDrained() {
   const std::shared_ptr<const kv::Hold>& hold = context_.applied.txns.hold;
-  if (hold == nullptr || hold->index != draining_->reply.result.version)
-    return Fail(HoldHasEnded());
+  const uint64_t taken = kv::HoldRangesResult::From(draining_->reply.result).hold_index;
+  if (hold == nullptr || hold->index != taken) return Fail(HoldHasEnded());
   if (kv::LockTable(context_.applied).FindOlderThan(*hold) == kv::kNoLockHolder) {
     Draining drained = *std::exchange(draining_, std::nullopt);
     drained.write.Answer(std::move(drained.reply));
@@ -64,7 +66,7 @@ void HoldKeeper::EndLapsedHold() {
   const Duration limit = hold.term == context_.leader_term().value() ? limit_ : kInheritedHoldLimit;
   const bool has_lapsed = hold.shard_version != shard.version || now >= seen_at_ + limit;
   if (!has_lapsed || std::exchange(is_ending_, true)) return;
-  context_.ProposeStep(kv::ReleaseHold{.slot = shard.arc.first, .hold_index = hold.index},
+  context_.ProposeStep(kv::ReleaseHold{.slot = shard.slot_range.first, .hold_index = hold.index},
                        now + std::chrono::seconds(1),
                        lifetime_.Guard([this](const WriteReply&) { is_ending_ = false; }));
 }

@@ -8,7 +8,7 @@
 
 #include "base/clock.h"
 #include "base/lifetime.h"
-#include "kv/commands/snapshot_operations.h"
+#include "kv/commands/snapshot_read_operations.h"
 #include "node/requests/pending_request.h"
 #include "node/txn/lock_ages.h"
 #include "node/txn/step_times.h"

@@ -1,21 +1,22 @@
 #include "node/txn/lock_ages.h"
 
 #include <algorithm>
-#include <chrono>
 #include <utility>
 #include <vector>
 
+#include "base/limit.h"
+#include "kv/typed_results.h"
 #include "node/txn/step_times.h"
 
 namespace flotilla::node {
 
 namespace {
 
-constexpr Duration kStuckAfter = std::chrono::milliseconds(1200);
+FLOTILLA_LIMIT(Duration, kStuckAfter, 1200ms, 300ms);
 // A coordinator notices a deadline only at its next tick.
-constexpr Duration kVotingMargin = std::chrono::milliseconds(200);
-constexpr Duration kFirstInquiryAfter = std::chrono::seconds(2);
-constexpr Duration kBetweenInquiries = std::chrono::seconds(1);
+FLOTILLA_LIMIT(Duration, kVotingMargin, 200ms, 10ms);
+FLOTILLA_LIMIT(Duration, kFirstInquiryAfter, 2s, 50ms);
+FLOTILLA_LIMIT(Duration, kBetweenInquiries, 1s, 300ms);
 
 }  // namespace
 
@@ -50,16 +51,18 @@ void LockAges::RecordIfStuck(const kv::TxnPart& part, Age& age) {
   if (context_.Now() < age.next_recording || !IsStuck(part.number) || !part.HasIntents()) return;
   age.next_recording = context_.Now() + kBetweenInquiries;
   // Unlike a proposal, this is refused if the cluster's version is too low.
-  context_.SendStep(kv::RecordIntents{part.id, context_.applied.descriptor.arc.first},
+  context_.SendStep(kv::RecordIntents{part.id, context_.applied.descriptor.slot_range.first},
                     age.next_recording, [](const WriteReply&) {});
 }
 
 void LockAges::AskHome(const kv::TxnId& id) {
   const auto on_reply = [this, id](const ReadReply& reply) {
-    if (!reply.error.ok() || reply.result.count != 0 || !context_.IsLeader()) return;
+    const bool is_aborted = reply.error.ok() && !kv::GetTxnResult::From(reply.result).has_record;
+    if (!is_aborted || !context_.IsLeader()) return;
     context_.metrics.txns_orphaned.Add();
-    context_.ProposeStep(kv::FinishTxn{.id = id, .slot = context_.applied.descriptor.arc.first},
-                         context_.Now() + kBetweenInquiries, [](const WriteReply&) {});
+    context_.ProposeStep(
+        kv::FinishTxn{.id = id, .slot = context_.applied.descriptor.slot_range.first},
+        context_.Now() + kBetweenInquiries, [](const WriteReply&) {});
   };
   context_.SendRead(kv::GetTxn{id}, context_.Now() + kBetweenInquiries, lifetime_.Guard(on_reply));
 }

@@ -7,14 +7,15 @@
 #include <chrono>
 
 #include "base/clock.h"
+#include "base/limit.h"
 
 namespace flotilla::node {
 
 // A hold may last this long, or the time limit of its kv::HoldRanges divided by the factor.
-inline constexpr Duration kUsualHoldLimit = std::chrono::milliseconds(250);
+FLOTILLA_LIMIT(Duration, kUsualHoldLimit, 250ms, 100ms);
 inline constexpr int kStepLimitPerHoldLimit = 4;
 // However slow the shards are, a transaction that has not locked them all by then is aborted.
-inline constexpr Duration kLongestVoting = std::chrono::seconds(8);
+FLOTILLA_LIMIT(Duration, kLongestVoting, 8s, 2s);
 
 class StepTimes {
  public:
@@ -26,15 +27,16 @@ class StepTimes {
 
   // The time limit for such a step. It doubles when a step reaches it.
   Duration StepLimit(MonoTime now) const {
-    return std::clamp<Duration>(2 * waited_.At(now), std::chrono::seconds(1), kLongest);
+    return std::clamp<Duration>(2 * waited_.At(now), std::chrono::seconds(1), kLongestVoting);
   }
   // The time for a step during which locks keep writers waiting. It allows for an earlier
   // transaction's three steps. Only successes count, so a dead shard prolongs no lock.
-  Duration LockLimit(MonoTime now) const { return std::min(4 * succeeded_.At(now), kLongest); }
+  Duration LockLimit(MonoTime now) const {
+    return std::min(4 * succeeded_.At(now), kLongestVoting);
+  }
 
  private:
-  static constexpr Duration kLongest = std::chrono::seconds(8);
-  static constexpr Duration kRemembered = std::chrono::seconds(20);
+  FLOTILLA_LIMIT(Duration, kRemembered, 20s, 5s);
 
   // The greatest recent value.
   struct Peak {

@@ -3,7 +3,6 @@
 #include <utility>
 #include <variant>
 
-#include "base/bytes.h"
 #include "node/api/errors.h"
 
 namespace flotilla::node {
@@ -11,8 +10,7 @@ namespace flotilla::node {
 Transactions::Transactions(TxnContext context, Random random)
     : context_(std::move(context)), opener_(context_, random) {}
 
-void Transactions::Take(PendingWrite write) {
-  absl::StatusOr<kv::Command> command = kv::DecodeCommand(View(write.request.command));
+void Transactions::Take(PendingWrite write, absl::StatusOr<kv::Command> command) {
   const absl::Status valid =
       command.ok() ? kv::Validate(*command, context_.applied.limits) : command.status();
   if (!valid.ok()) return write.Answer({.error = InvalidRequest(valid), .result = {}});

@@ -7,16 +7,18 @@
 #include <cstdint>
 #include <optional>
 
+#include "absl/status/statusor.h"
 #include "base/clock.h"
 #include "base/random.h"
+#include "kv/command.h"
 #include "node/requests/pending_request.h"
 #include "node/txn/coordinator.h"
 #include "node/txn/finisher.h"
 #include "node/txn/hold_keeper.h"
 #include "node/txn/lock_ages.h"
-#include "node/txn/lock_waiters.h"
-#include "node/txn/snapshot_opener.h"
+#include "node/txn/snapshot_read_opener.h"
 #include "node/txn/txn_context.h"
+#include "node/txn/txn_lock_waiters.h"
 
 namespace flotilla::node {
 
@@ -24,16 +26,12 @@ class Transactions {
  public:
   Transactions(TxnContext context, Random random);
 
-  // Whether the leader passes a command with this tag to Take, instead of proposing it.
-  static bool Takes(uint8_t tag) {
-    return tag == kv::BeginTxn::kTags[0].number || tag == kv::PrepareTxn::kTags[0].number ||
-           tag == kv::HoldRanges::kTags[0].number;
-  }
-  void Take(PendingWrite write);
+  // Takes a write for kv::LeaderQueue::kTransactions, and what its command decodes to.
+  void Take(PendingWrite write, absl::StatusOr<kv::Command> command);
   void OpenSnapshot(PendingRead read);
 
-  LockWaiters& waiters() { return waiters_; }
-  const LockWaiters& waiters() const { return waiters_; }
+  TxnLockWaiters& waiters() { return waiters_; }
+  const TxnLockWaiters& waiters() const { return waiters_; }
   Duration OldestAge() const { return ages_.Oldest(); }
 
   // Call this before proposing. `has_writes` says that an entry is due anyway.
@@ -47,11 +45,11 @@ class Transactions {
  private:
   const TxnContext context_;
   LockAges ages_{context_};
-  LockWaiters waiters_{context_, ages_};
+  TxnLockWaiters waiters_{context_, ages_};
   Finisher finisher_{context_};
   Coordinator coordinator_{context_, waiters_, finisher_};
   HoldKeeper hold_keeper_{context_, ages_};
-  SnapshotOpener opener_;
+  SnapshotReadOpener opener_;
 };
 
 }  // namespace flotilla::node

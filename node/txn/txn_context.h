@@ -30,11 +30,12 @@ class ShardRouter {
   virtual void Read(ReadRequest request, ReadDone done) = 0;
   // Returns the slots of the shard that this node takes for the slot's owner, or null. During a
   // split they may lack the slot.
-  virtual const sharding::Arc* ArcWith(sharding::Slot slot) const = 0;
+  virtual const sharding::SlotRange* SlotRangeWith(sharding::Slot slot) const = 0;
 
-  // Returns one arc for each shard that has any of the ascending `slots`, as far as this node knows
-  // the shards. Each begins at one of those slots.
-  std::vector<sharding::Arc> DivideByShard(const std::vector<sharding::Arc>& slots) const;
+  // Returns one slot range for each shard that has any of the ascending `slots`, as far as this
+  // node knows the shards. Each begins at one of those slots.
+  std::vector<sharding::SlotRange> DivideByShard(
+      const std::vector<sharding::SlotRange>& slots) const;
 };
 
 struct TxnContext {
@@ -65,8 +66,6 @@ struct TxnContext {
 
 // Returns a copy of a waiting request that goes to this replica's log or nowhere.
 PendingWrite AttemptOf(const PendingWrite& write, WriteDone done);
-
-void RemoveSlots(std::vector<sharding::Arc>& slots, const sharding::Arc& removed);
 
 }  // namespace flotilla::node
 

@@ -8,6 +8,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "base/check.h"
+#include "base/limit.h"
 #include "raft/roles/campaign_order.h"
 
 namespace flotilla::raft {
@@ -17,10 +18,10 @@ namespace {
 // A member with more unapplied committed bytes than this, as after a restart, lets the others
 // campaign first: as leader it could not serve for a while. The value is several times the backlog
 // of a member that keeps up.
-constexpr uint64_t kMuchToApply = 16 << 20;
+FLOTILLA_LIMIT(uint64_t, kMuchToApply, 16 << 20, 256);
 
 // One or two may be late or lost.
-constexpr int kHeartbeatsMissed = 4;
+FLOTILLA_LIMIT(int, kHeartbeatsMissed, 4, 3);
 
 }  // namespace
 

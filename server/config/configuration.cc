@@ -161,7 +161,7 @@ absl::StatusOr<std::vector<Assignment>> ReadEnvironment(const std::vector<std::s
     const auto it = settings.find(name);
     if (it != settings.end()) {
       const std::string value = variable.substr(equals + 1);
-      // A node may have its data in a folder whose name ends that way.
+      // A node may have its data in a directory whose name ends that way.
       const bool is_exact = it->second->name == "data-dir";
       assignments.push_back({std::string(it->second->name),
                              is_exact ? value : WithoutLineEnd(value),

@@ -37,7 +37,7 @@ uint64_t CacheShare(uint64_t budget) {
 
 struct Share {
   const char* setting;
-  ByteSize& value;
+  uint64_t& value;
   uint64_t bytes;       // unless the setting is given
   uint64_t copies = 1;  // how many times the node may hold that much
 };
@@ -71,30 +71,31 @@ absl::Status DivideMemory(uint64_t available_bytes, Configuration* configuration
   const uint64_t message_buffer = std::max(buffer, 4 * options.max_message_bytes.bytes);
   // The replicas divide the default among themselves. A given size holds for each of them.
   const bool is_cache_given = configuration->origins.contains("raft.entry-cache");
-  options.entry_caches_bytes = {is_cache_given ? UINT64_MAX : sixteenth / 2};
+  options.node.entry_cache_budget_bytes = is_cache_given ? UINT64_MAX : sixteenth / 2;
   const uint64_t caches = is_cache_given ? std::max<uint64_t>(options.shards, 1) : 1;
-  const Share shares[] = {{"engine.cache", options.engine_cache_bytes, CacheShare(budget)},
-                          // A memtable fills while the previous one is flushed. The default log
-                          // holds both, and a restart after a crash replays them.
-                          {"engine.memtable", options.engine_memtable_bytes,
-                           std::min(sixteenth, ServerOptions().log_budget_bytes.bytes / 2), 2},
-                          {"raft.entry-cache", options.entry_cache_bytes,
-                           std::min(sixteenth / 2 / caches, 32 * kMiB), caches},
-                          {"request.max-pending-size", options.max_pending_bytes, buffer},
-                          {"request.max-input-size", options.max_input_bytes, message_buffer},
-                          {"request.max-answer-size", options.max_unsent_bytes, message_buffer}};
-  options.unapplied_bytes = {sixteenth};
-  options.log_queue_bytes = {std::min(sixteenth, 128 * kMiB)};
+  const Share shares[] = {
+      {"engine.cache", options.engine_cache_bytes.bytes, CacheShare(budget)},
+      // A memtable fills while the previous one is flushed. The default log
+      // holds both, and a restart after a crash replays them.
+      {"engine.memtable", options.node.memtable_budget_bytes,
+       std::min(sixteenth, ServerOptions().node.log.budget_bytes / 2), 2},
+      {"raft.entry-cache", options.node.raft.entry_cache_bytes,
+       std::min(sixteenth / 2 / caches, 32 * kMiB), caches},
+      {"request.max-pending-size", options.node.max_pending_bytes, buffer},
+      {"request.max-input-size", options.core.max_input_bytes, message_buffer},
+      {"request.max-answer-size", options.core.gateway.max_unsent_bytes, message_buffer}};
+  options.node.unapplied_budget_bytes = sixteenth;
+  options.node.log.max_queued_bytes = std::min(sixteenth, 128 * kMiB);
   options.peer_queue_bytes = {std::clamp(sixteenth / 2, 16 * kMiB, 64 * kMiB)};
 
   // In floating point, because a setting may be as large as 2^63.
   double total = kIdleBytes;
   std::vector<std::string> larger;
   for (const Share& share : shares) {
-    if (!configuration->origins.contains(share.setting)) share.value = {share.bytes};
-    total += static_cast<double>(share.value.bytes) * static_cast<double>(share.copies);
-    if (share.value.bytes > share.bytes)
-      larger.push_back(absl::StrCat(share.setting, " ", FormatValue(share.value)));
+    if (!configuration->origins.contains(share.setting)) share.value = share.bytes;
+    total += static_cast<double>(share.value) * static_cast<double>(share.copies);
+    if (share.value > share.bytes)
+      larger.push_back(absl::StrCat(share.setting, " ", FormatValue(ByteSize{share.value})));
   }
   if (total > static_cast<double>(budget)) {
     configuration->memory_warnings.push_back(absl::StrCat(

@@ -70,7 +70,7 @@ absl::Status ValidateSecurity(const ServerOptions& options) {
     return absl::InvalidArgumentError(
         "http.hosts takes plain names, like db.example.org, without scheme, port or wildcard");
   }
-  if (options.access_max_age < std::chrono::seconds(1)) {
+  if (options.core.access_max_age < std::chrono::seconds(1)) {
     return absl::InvalidArgumentError("access.max-age must be at least 1s");
   }
   return absl::OkStatus();
@@ -111,7 +111,7 @@ absl::Status ValidateCluster(const ServerOptions& options) {
     return absl::InvalidArgumentError(
         "node-id is needed: a number from 1 that no other node has ever had");
   }
-  if (options.data_dir.empty()) {
+  if (options.node.data_dir.empty()) {
     return absl::InvalidArgumentError(
         "data-dir is needed: the directory that holds this node's data");
   }
@@ -129,10 +129,10 @@ absl::Status ValidateCluster(const ServerOptions& options) {
     return absl::InvalidArgumentError(
         absl::StrCat("replicas is ", options.replicas, "; it must be from 1 to ", kMaxReplicas));
   }
-  if (!IsUtf8(options.zone)) {
+  if (!IsUtf8(options.node.zone)) {
     return absl::InvalidArgumentError("zone is not UTF-8; save the settings in that encoding");
   }
-  if (!IsUtf8(options.host)) {
+  if (!IsUtf8(options.node.host)) {
     return absl::InvalidArgumentError("host-id is not UTF-8; save the settings in that encoding");
   }
   if (options.weight > kMaxWeight) {
@@ -149,11 +149,14 @@ absl::Status ValidateLimits(const ServerOptions& options) {
                                                    "; it must be positive and at most ",
                                                    FormatValue(limit)));
   };
-  FLOTILLA_RETURN_IF_ERROR(check("max-key-size", options.max_key_bytes, kMaxKey));
-  FLOTILLA_RETURN_IF_ERROR(check("max-value-size", options.max_value_bytes, kMaxValue));
-  FLOTILLA_RETURN_IF_ERROR(check("max-command-size", options.max_command_bytes, kMaxCommand));
+  FLOTILLA_RETURN_IF_ERROR(
+      check("max-key-size", ByteSize{options.node.limits.max_key_bytes}, kMaxKey));
+  FLOTILLA_RETURN_IF_ERROR(
+      check("max-value-size", ByteSize{options.node.limits.max_value_bytes}, kMaxValue));
+  FLOTILLA_RETURN_IF_ERROR(
+      check("max-command-size", ByteSize{options.node.limits.max_command_bytes}, kMaxCommand));
   FLOTILLA_RETURN_IF_ERROR(check("max-message-size", options.max_message_bytes, kMaxMessage));
-  const ByteSize least_message{options.max_command_bytes.bytes + kMessageRest.bytes};
+  const ByteSize least_message{options.node.limits.max_command_bytes + kMessageRest.bytes};
   if (options.max_message_bytes.bytes < least_message.bytes) {
     return absl::InvalidArgumentError(
         absl::StrCat("max-message-size is ", FormatValue(options.max_message_bytes),
@@ -168,19 +171,21 @@ absl::Status ValidateLimits(const ServerOptions& options) {
         name, " is ", FormatValue(budget),
         "; it must be at least four times max-message-size, that is ", FormatValue(least_budget)));
   };
-  FLOTILLA_RETURN_IF_ERROR(check_budget("request.max-answer-size", options.max_unsent_bytes));
-  FLOTILLA_RETURN_IF_ERROR(check_budget("request.max-input-size", options.max_input_bytes));
-  if (options.max_pending_requests == 0) {
+  FLOTILLA_RETURN_IF_ERROR(
+      check_budget("request.max-answer-size", ByteSize{options.core.gateway.max_unsent_bytes}));
+  FLOTILLA_RETURN_IF_ERROR(
+      check_budget("request.max-input-size", ByteSize{options.core.max_input_bytes}));
+  if (options.node.max_pending_requests == 0) {
     return absl::InvalidArgumentError(
         "request.max-pending is 0, which refuses all requests; it must be at least 1");
   }
-  if (options.log_segment_bytes.bytes < kLeastLogSegment.bytes) {
+  if (options.node.log.segment_bytes < kLeastLogSegment.bytes) {
     return absl::InvalidArgumentError(
-        absl::StrCat("log.segment-size is ", FormatValue(options.log_segment_bytes),
+        absl::StrCat("log.segment-size is ", FormatValue(ByteSize{options.node.log.segment_bytes}),
                      "; it must be at least ", FormatValue(kLeastLogSegment)));
   }
-  if (options.tick <= Duration(0) || options.election_timeout_ticks <= options.heartbeat_ticks ||
-      options.heartbeat_ticks == 0) {
+  if (options.node.tick <= Duration(0) ||
+      options.election_timeout_ticks <= options.heartbeat_ticks || options.heartbeat_ticks == 0) {
     return absl::InvalidArgumentError(
         "raft.tick must be positive, and raft.election-ticks greater than raft.heartbeat-ticks");
   }
@@ -189,18 +194,18 @@ absl::Status ValidateLimits(const ServerOptions& options) {
 
 absl::Status ValidateWatches(const ServerOptions& options) {
   constexpr ByteSize kLeastHistory{64 << 10};
-  if (options.watch_retention < std::chrono::seconds(1) ||
-      options.watch_retention > std::chrono::days(30)) {
+  if (options.node.history_retention < std::chrono::seconds(1) ||
+      options.node.history_retention > std::chrono::days(30)) {
     return absl::InvalidArgumentError(absl::StrCat("watch.retention is ",
-                                                   FormatValue(options.watch_retention),
+                                                   FormatValue(options.node.history_retention),
                                                    "; it must be from 1s to 720h"));
   }
-  if (options.watch_history_bytes.bytes < kLeastHistory.bytes) {
+  if (options.node.history_bytes < kLeastHistory.bytes) {
     return absl::InvalidArgumentError(
-        absl::StrCat("watch.history-size is ", FormatValue(options.watch_history_bytes),
+        absl::StrCat("watch.history-size is ", FormatValue(ByteSize{options.node.history_bytes}),
                      "; it must be at least ", FormatValue(kLeastHistory)));
   }
-  if (options.max_watches == 0) {
+  if (options.core.max_watches == 0) {
     return absl::InvalidArgumentError(
         "watch.max-count is 0, which refuses all watches; it must be at least 1");
   }
@@ -252,7 +257,8 @@ void Complete(ServerOptions* options) {
     if (advertise.empty()) advertise = listen;
     if (advertise.port == 0) advertise.port = listen.port;
   }
-  if (redis_cluster.empty() && options->redis_redirect) redis_cluster = options->advertise_redis;
+  if (redis_cluster.empty() && options->core.redis_redirect)
+    redis_cluster = options->advertise_redis;
   if (options->join.empty()) options->join = {options->advertise_peer};
   if (options->initial_nodes == 0) options->initial_nodes = options->join.size();
 }

@@ -12,26 +12,47 @@
 #include "base/edit_distance.h"
 #include "base/net/address_text.h"
 #include "base/status_macros.h"
-#include "server/config/value_text.h"
+#include "server/core/codec/value_text.h"
 
 namespace flotilla::server {
 namespace {
 
-// A setting that is one member of ServerOptions.
-template <auto kMember>
-constexpr Setting Of(std::string_view name, std::string_view help) {
-  using Value = std::remove_cvref_t<decltype(std::declval<ServerOptions>().*kMember)>;
-  return Setting{name, help,
-                 [](std::string_view text, ServerOptions* options) {
-                   return ParseValue(text, &(options->*kMember));
-                 },
-                 [](const ServerOptions& options) { return FormatValue(options.*kMember); },
-                 std::is_same_v<Value, bool>};
+// Follows a path of members, which begins with one of ServerOptions.
+template <auto... kPath>
+auto& MemberAt(auto& options) {
+  return (options.*....*kPath);
 }
 
-template <auto kMember>
+template <auto... kPath>
+constexpr Setting Of(std::string_view name, std::string_view help) {
+  return Setting{
+      name, help,
+      [](std::string_view text, ServerOptions* options) {
+        return ParseValue(text, &MemberAt<kPath...>(*options));
+      },
+      [](const ServerOptions& options) { return FormatValue(MemberAt<kPath...>(options)); },
+      std::is_same_v<decltype(MemberAt<kPath...>(std::declval<ServerOptions&>())), bool&>};
+}
+
+// A number of bytes, which users write with a unit.
+template <auto... kPath>
+constexpr Setting SizeOf(std::string_view name, std::string_view help) {
+  return Setting{name, help,
+                 [](std::string_view text, ServerOptions* options) {
+                   ByteSize size;
+                   absl::Status parsed = ParseValue(text, &size);
+                   if (parsed.ok()) MemberAt<kPath...>(*options) = size.bytes;
+                   return parsed;
+                 },
+                 [](const ServerOptions& options) {
+                   return FormatValue(ByteSize{MemberAt<kPath...>(options)});
+                 },
+                 /*is_switch=*/false};
+}
+
+template <auto... kPath>
 constexpr Setting Derived(std::string_view name, std::string_view help) {
-  Setting setting = Of<kMember>(name, help);
+  Setting setting = SizeOf<kPath...>(name, help);
   setting.is_derived = true;
   return setting;
 }
@@ -76,11 +97,14 @@ constexpr uint16_t kUsualRedisPort = 6173;
 constexpr uint16_t kUsualRedisClusterPort = 6174;
 
 using O = ServerOptions;
+using N = node::NodeOptions;
+using C = CoreOptions;
 
 constexpr Setting kSettings[] = {
     Of<&O::node_id>("node-id",
                     "This node's id, from 1. It never changes, and must never be reused."),
-    Of<&O::data_dir>("data-dir", "The data directory. It is created if it does not exist."),
+    Of<&O::node, &N::data_dir>("data-dir",
+                               "The data directory. It is created if it does not exist."),
     AddressOf<&O::join, kUsualPeerPort>(
         "join",
         "The peer addresses of the cluster's nodes, comma-separated. All initial nodes "
@@ -93,28 +117,32 @@ constexpr Setting kSettings[] = {
     Of<&O::replicas>("replicas",
                      "The number of replicas of each shard in a new cluster. A cluster with "
                      "fewer nodes keeps fewer replicas."),
-    Of<&O::zone>("zone",
-                 "This node's failure zone. The replicas of a shard are spread over zones. If "
-                 "unset, the node is a zone of its own."),
-    Of<&O::host>("host-id",
-                 "A name for the machine that this node runs on. The replicas of a shard never "
-                 "share a host. "
-                 "If unset, the node is a host of its own."),
+    Of<&O::node, &N::zone>(
+        "zone",
+        "This node's failure zone. The replicas of a shard are spread over zones. If "
+        "unset, the node is a zone of its own."),
+    Of<&O::node, &N::host>(
+        "host-id",
+        "A name for the machine that this node runs on. The replicas of a shard never "
+        "share a host. "
+        "If unset, the node is a host of its own."),
     Of<&O::weight>(
         "weight",
         "This node's capacity relative to the other nodes. A node with weight 0 gets no replicas."),
-    Of<&O::balance>("balance",
-                    "Move replicas and leaders automatically: to new nodes, away from drained and "
-                    "dead nodes, and to even out the load."),
-    Of<&O::dead_after>("dead-after",
-                       "Replace the replicas of a node that has been unresponsive for this long."),
+    Of<&O::node, &N::balance>(
+        "balance",
+        "Move replicas and leaders automatically: to new nodes, away from drained and "
+        "dead nodes, and to even out the load."),
+    Of<&O::node, &N::dead_after>(
+        "dead-after", "Replace the replicas of a node that has been unresponsive for this long."),
     Of<&O::split_bytes>("split-size",
                         "Split shards that are larger than this. 0 disables it. If unset, the "
                         "cluster's setting applies."),
-    Of<&O::split_load>("split-load",
-                       "Split shards that serve more single-slot requests per second than this. "
-                       "0 disables it. If unset, the cluster's setting applies."),
-    Of<&O::expiry_outage_max>(
+    Of<&O::node, &N::split_load>(
+        "split-load",
+        "Split shards that serve more single-slot requests per second than this. "
+        "0 disables it. If unset, the cluster's setting applies."),
+    Of<&O::node, &N::expiry_outage_max>(
         "expiry.max-outage",
         "The longest part of an outage that counts against TTLs, measured by the leader's wall "
         "clock. If unset, the whole outage counts when the wall clocks of most replicas agree."),
@@ -151,7 +179,7 @@ constexpr Setting kSettings[] = {
         "--listen-redis-cluster, with the host of --advertise-redis if that is set."),
     Of<&O::redis_enabled>("redis.enabled",
                           "Allow a Redis port. With false, the node never opens one."),
-    Of<&O::redis_redirect>(
+    Of<&O::core, &C::redis_redirect>(
         "redis.redirect",
         "Answer MOVED to Redis clients for keys whose leader is on another node."),
     Of<&O::http_console>("http.console",
@@ -184,119 +212,128 @@ constexpr Setting kSettings[] = {
                      "TLS. peers: only clients may use plain text. require: TLS only."),
     Of<&O::tls_require_client_cert>("tls.require-client-cert",
                                     "Require a certificate from clients. Peers always need one."),
-    Of<&O::access_max_age>("access.max-age",
-                           "In a cluster with users, a node refuses keys once it has been unable "
-                           "to confirm the users for this long."),
+    Of<&O::core, &C::access_max_age>(
+        "access.max-age",
+        "In a cluster with users, a node refuses keys once it has been unable "
+        "to confirm the users for this long."),
     Of<&O::audit_file>("audit.file",
                        "The audit log. Defaults to audit.jsonl in the data directory."),
 
     Of<&O::log_level>("log-level", "The lowest level to log: debug, info, warning or error."),
-    Of<&O::slow_request>("slow-request", "Log requests that take longer than this."),
+    Of<&O::core, &C::gateway, &Gateway::Options::slow_request>(
+        "slow-request", "Log requests that take longer than this."),
     Of<&O::log_stages>("log-stages",
                        "Log the timing of each stage of writes that have a sampled traceparent."),
     Of<&O::stop_timeout>("stop-timeout", "The time allowed for a graceful stop."),
 
-    Derived<&O::memory>("memory",
-                        "The node's memory budget, at least 256MiB. Defaults to a quarter of the "
-                        "machine's or the container's memory, and to more of a small one."),
+    Derived<&O::memory, &ByteSize::bytes>(
+        "memory",
+        "The node's memory budget, at least 256MiB. Defaults to a quarter of the "
+        "machine's or the container's memory, and to more of a small one."),
     Of<&O::nodes_per_host>("nodes-per-host",
                            "The number of nodes on this machine. If set, they share half of its "
                            "memory, unless --memory is set too."),
 
-    Of<&O::default_timeout>("request.default-timeout",
-                            "The timeout of requests that do not specify one."),
-    Of<&O::max_timeout>(
+    Of<&O::core, &C::requests, &RequestOptions::default_timeout>(
+        "request.default-timeout", "The timeout of requests that do not specify one."),
+    Of<&O::core, &C::requests, &RequestOptions::max_timeout>(
         "request.max-timeout",
         "The longest timeout that a request can have. Longer ones are reduced to it."),
-    Of<&O::max_pending_requests>(
+    Of<&O::node, &N::max_pending_requests>(
         "request.max-pending",
         "The maximum number of requests in progress. Further ones are refused."),
-    Derived<&O::max_pending_bytes>(
+    Derived<&O::node, &N::max_pending_bytes>(
         "request.max-pending-size",
         "The maximum total size of the requests in progress. Defaults to a share of --memory."),
-    Derived<&O::max_input_bytes>(
+    Derived<&O::core, &C::max_input_bytes>(
         "request.max-input-size",
         "The memory for input that is being received, on all client ports together. Callers that "
         "have not logged in share an eighth of it. At least four times --max-message-size. "
         "Defaults to a share of --memory."),
-    Derived<&O::max_unsent_bytes>(
+    Derived<&O::core, &C::gateway, &Gateway::Options::max_unsent_bytes>(
         "request.max-answer-size",
         "The memory for responses that have not been sent yet. Reads beyond "
         "it are refused. At least four times --max-message-size. Defaults to a share of --memory."),
     Of<&O::max_message_bytes>(
         "max-message-size",
         "The largest gRPC message: at most 16MiB, and at least 2MiB more than --max-command-size."),
-    Of<&O::max_key_bytes>(
+    SizeOf<&O::node, &N::limits, &kv::Limits::max_key_bytes>(
         "max-key-size",
         "The largest key, at most 4KiB. It applies until the cluster's limit is raised."),
-    Of<&O::max_value_bytes>(
+    SizeOf<&O::node, &N::limits, &kv::Limits::max_value_bytes>(
         "max-value-size",
         "The largest value, at most 8MiB. It applies until the cluster's limit is raised."),
-    Of<&O::max_command_bytes>("max-command-size",
-                              "The largest write, including all its values, at most 8MiB. It "
-                              "applies until the cluster's limit is raised."),
+    SizeOf<&O::node, &N::limits, &kv::Limits::max_command_bytes>(
+        "max-command-size",
+        "The largest write, including all its values, at most 8MiB. It "
+        "applies until the cluster's limit is raised."),
 
-    Of<&O::watch_retention>(
+    Of<&O::node, &N::history_retention>(
         "watch.retention",
         "How long shards keep the changes of watched keys, so that a watch can resume: from 1s to "
         "720h. Use the same value on all nodes."),
-    Of<&O::watch_history_bytes>(
+    SizeOf<&O::node, &N::history_bytes>(
         "watch.history-size",
         "The size of the changes that each shard keeps, at least 64KiB. Older ones are dropped. "
         "Use the same value on all nodes."),
-    Of<&O::max_watches>(
+    Of<&O::core, &C::max_watches>(
         "watch.max-count",
         "The maximum number of open watches on this node. Further ones are refused."),
 
-    Of<&O::tick>("raft.tick", "The unit of Raft's timers."),
+    Of<&O::node, &N::tick>("raft.tick", "The unit of Raft's timers."),
     Of<&O::election_timeout_ticks>(
         "raft.election-ticks",
         "The election timeout, in ticks. A follower campaigns after half of it without a "
         "heartbeat, and wins if the other followers have lost the leader too."),
     Of<&O::heartbeat_ticks>("raft.heartbeat-ticks",
                             "The interval between a leader's heartbeats, in ticks."),
-    Of<&O::round_spacing>("raft.round-spacing",
-                          "The longest time that a batch of requests waits for the previous batch, "
-                          "and that entries for a follower wait if the majority does not need it. "
-                          "0s disables both waits."),
-    Derived<&O::entry_cache_bytes>("raft.entry-cache",
-                                   "The memory per shard for log entries that slow peers still "
-                                   "need. Defaults to a share of --memory."),
+    Of<&O::node, &N::round_spacing>(
+        "raft.round-spacing",
+        "The longest time that a batch of requests waits for the previous batch, "
+        "and that entries for a follower wait if the majority does not need it. "
+        "0s disables both waits."),
+    Derived<&O::node, &N::raft, &raft::RaftOptions::entry_cache_bytes>(
+        "raft.entry-cache",
+        "The memory per shard for log entries that slow peers still "
+        "need. Defaults to a share of --memory."),
 
-    Of<&O::snapshot_bytes_per_second>(
+    SizeOf<&O::node, &N::snapshot_bytes_per_second>(
         "snapshot.rate",
         "The bytes of snapshots that this node sends per second. 0 means no limit."),
-    Of<&O::snapshot_max_sends>(
+    Of<&O::node, &N::snapshot_max_sends>(
         "snapshot.max-sends",
         "The number of snapshots that this node sends at once; others wait. 0 means no limit."),
-    Of<&O::snapshot_max_receives>(
+    Of<&O::node, &N::snapshot_max_receives>(
         "snapshot.max-receives",
         "The number of snapshots that this node receives at once; others wait. 0 means no limit."),
-    Of<&O::snapshot_keep>("snapshot.keep",
-                          "How long an interrupted snapshot transfer can be resumed."),
+    Of<&O::node, &N::snapshot_keep>("snapshot.keep",
+                                    "How long an interrupted snapshot transfer can be resumed."),
 
-    Of<&O::scrub_interval>("scrub.interval",
-                           "How often the replicas of each shard are compared. 0s disables it."),
-    Of<&O::scrub_bytes_per_second>(
+    Of<&O::node, &N::scrub_interval>(
+        "scrub.interval", "How often the replicas of each shard are compared. 0s disables it."),
+    SizeOf<&O::node, &N::scrub_bytes_per_second>(
         "scrub.rate",
         "The bytes compared per second, over all shards that this node leads. 0 means no limit."),
 
-    Of<&O::log_segment_bytes>("log.segment-size", "The size of each file of the write-ahead log."),
-    Of<&O::log_budget_bytes>(
+    SizeOf<&O::node, &N::log, &storage::LogOptions::segment_bytes>(
+        "log.segment-size", "The size of each file of the write-ahead log."),
+    SizeOf<&O::node, &N::log, &storage::LogOptions::budget_bytes>(
         "log.budget", "The size above which the write-ahead log is compacted more aggressively."),
-    Of<&O::flush_log_bytes>(
+    SizeOf<&O::node, &N::flush_log_bytes>(
         "log.flush-after",
         "Flush a shard's storage engine after the shard has written this much to the log."),
-    Derived<&O::engine_cache_bytes>("engine.cache",
-                                    "The size of the block and row cache, which all shards share. "
-                                    "Defaults to a share of --memory."),
-    Derived<&O::engine_memtable_bytes>("engine.memtable",
-                                       "The memory for the unflushed writes of all shards "
-                                       "together. Defaults to a share of --memory."),
+    Derived<&O::engine_cache_bytes, &ByteSize::bytes>(
+        "engine.cache",
+        "The size of the block and row cache, which all shards share. "
+        "Defaults to a share of --memory."),
+    Derived<&O::node, &N::memtable_budget_bytes>(
+        "engine.memtable",
+        "The memory for the unflushed writes of all shards "
+        "together. Defaults to a share of --memory."),
     Of<&O::engine_compress>(
         "engine.compress",
         "Compress new tables with Snappy, which trades CPU time for disk space."),
-    Of<&O::min_free_space>(
+    SizeOf<&O::node, &N::disk_reserve_bytes>(
         "min-free-space",
         "Refuse all writes except deletes when the disk has less free space than this."),
 

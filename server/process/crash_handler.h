@@ -3,8 +3,8 @@
 #ifndef FLOTILLA_SERVER_PROCESS_CRASH_HANDLER_H_
 #define FLOTILLA_SERVER_PROCESS_CRASH_HANDLER_H_
 
-#include "server/logging/json_logger.h"
 #include "server/process/failure.h"
+#include "server/process/logging/json_logger.h"
 
 namespace flotilla::server {
 

@@ -11,7 +11,7 @@ enum class ExitCode {
   kOk = 0,
   kOther = 1,
   kUsage = 2,        // flags, environment, configuration file
-  kDataFolder = 3,   // in use, another's, unreadable, damaged, of another format, full
+  kDataDir = 3,      // in use, another's, unreadable, damaged, of another format, full
   kAddress = 4,      // a port is in use, an address is not this machine's
   kLimits = 5,       // too few file descriptors
   kStopOverdue = 6,  // a stop was asked for and did not end in time

@@ -30,6 +30,13 @@ constexpr uint64_t kLeastBudgetForHugePages = 1 << 30;
 MemoryTrimmer::MemoryTrimmer(uint64_t budget_bytes)
     : trim_above_bytes_(budget_bytes / 4 * 3),
       uses_huge_pages_(budget_bytes >= kLeastBudgetForHugePages && RequestHugePages()) {
+#ifdef FLOTILLA_TCMALLOC
+  // Trimming does not reach the free memory that threads keep for themselves.
+  constexpr uint64_t kDefaultThreadCacheBytes = 32 << 20;
+  MallocExtension::instance()->SetNumericProperty(
+      "tcmalloc.max_total_thread_cache_bytes",
+      std::min(budget_bytes / 32, kDefaultThreadCacheBytes));
+#endif
   thread_ = std::thread([this] { Run(); });
 }
 

@@ -19,12 +19,12 @@ double Seconds(const timeval& time) {
 }
 
 uint64_t CountOpenDescriptors() {
-  DIR* const folder = ::opendir("/proc/self/fd");
-  if (folder == nullptr) return 0;
+  DIR* const dir = ::opendir("/proc/self/fd");
+  if (dir == nullptr) return 0;
   uint64_t entries = 0;
-  while (::readdir(folder) != nullptr) ++entries;
-  ::closedir(folder);
-  // ".", ".." and the descriptor of the folder itself.
+  while (::readdir(dir) != nullptr) ++entries;
+  ::closedir(dir);
+  // ".", ".." and the descriptor of the directory itself.
   return entries < 3 ? 0 : entries - 3;
 }
 

@@ -10,7 +10,7 @@
 #include "absl/base/thread_annotations.h"
 #include "base/clock.h"
 #include "base/mutex.h"
-#include "server/logging/json_logger.h"
+#include "server/process/logging/json_logger.h"
 
 namespace flotilla::server {
 

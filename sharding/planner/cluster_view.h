@@ -66,8 +66,8 @@ struct PendingChange {
 
 struct ShardView {
   ShardId shard;
-  Arc arc;
-  // Smoothed estimates; 0 while the arc was not measured as it is now.
+  SlotRange slot_range;
+  // Smoothed estimates; 0 while the slot range was not measured as it is now.
   uint64_t bytes = 0;
   uint64_t load = 0;
   // Single-slot requests per second, the load that a split divides. Scans are excluded, because
@@ -81,7 +81,7 @@ struct ShardView {
   NodeId leader;  // none: not known
   // An operation on this shard, a joint configuration, a replica that its group is replacing.
   std::optional<PendingChange> pending;
-  // By ascending slot, inside the arc. Empty: taken to be spread evenly.
+  // By ascending slot, inside the slot range. Empty: taken to be spread evenly.
   std::vector<SlotSample> samples;
   // Nodes that for now get no replica or leadership of this shard, because an attempt failed or was
   // cancelled. Filtering the plan afterwards would be wrong: later steps depend on earlier ones.

@@ -31,11 +31,11 @@ std::map<NodeId, PlacedNode> NodesOf(const ClusterView& view, Duration dead_afte
   return nodes;
 }
 
-std::vector<const ShardView*> ByArc(const ClusterView& view) {
+std::vector<const ShardView*> BySlotRange(const ClusterView& view) {
   std::vector<const ShardView*> shards;
   for (const ShardView& shard : view.shards) shards.push_back(&shard);
   std::sort(shards.begin(), shards.end(), [](const ShardView* a, const ShardView* b) {
-    return std::tie(a->arc.first, a->shard) < std::tie(b->arc.first, b->shard);
+    return std::tie(a->slot_range.first, a->shard) < std::tie(b->slot_range.first, b->shard);
   });
   return shards;
 }
@@ -61,12 +61,12 @@ Placement::Placement(const ClusterView& view, Duration dead_after) : rules_(view
     nodes_.push_back(std::move(node));
   }
   NumberFailureDomains(view);
-  for (const ShardView* from : ByArc(view)) {
+  for (const ShardView* from : BySlotRange(view)) {
     const auto index = static_cast<ShardIndex>(shards_.size());
     shard_of_[from->shard] = index;
     PlacedShard& shard = shards_.emplace_back();
     shard.id = from->shard;
-    shard.arc = from->arc;
+    shard.slot_range = from->slot_range;
     shard.bytes = from->bytes;
     shard.load = from->load;
     shard.pending = from->pending.has_value();
@@ -269,7 +269,7 @@ void Placement::Lead(ShardId id, NodeIndex node) {
 }
 
 uint64_t Affinity(const PlacedShard& shard, const PlacedNode& node) {
-  return Mix(Mix(node.id.value()) + shard.arc.first.value);
+  return Mix(Mix(node.id.value()) + shard.slot_range.first.value);
 }
 
 }  // namespace flotilla::sharding

@@ -18,7 +18,7 @@
 namespace flotilla::sharding {
 
 using NodeIndex = uint32_t;   // in the order of node ids
-using ShardIndex = uint32_t;  // in the order of arcs
+using ShardIndex = uint32_t;  // in the order of slot ranges
 inline constexpr uint32_t kNobody = std::numeric_limits<uint32_t>::max();
 
 struct PlacedNode {
@@ -56,7 +56,7 @@ struct PlacedReplica {
 
 struct PlacedShard {
   ShardId id;
-  Arc arc;
+  SlotRange slot_range;
   uint64_t bytes = 0;
   uint64_t load = 0;
   std::vector<PlacedReplica> replicas;
@@ -145,7 +145,7 @@ class Placement {
 };
 
 // Rendezvous hashing: how much a shard is drawn to a node when all else is equal. Depends on the
-// arc's first slot, so that it is the same whatever id a split has given the shard.
+// slot range's first slot, so that it is the same whatever id a split has given the shard.
 uint64_t Affinity(const PlacedShard& shard, const PlacedNode& node);
 
 }  // namespace flotilla::sharding

@@ -62,8 +62,8 @@ bool LacksTarget(const Placement& placement, ShardIndex index) {
   return false;
 }
 
-std::vector<Shortfall> ShortfallsOf(const Placement& placement) {
-  std::vector<Shortfall> shortfalls;
+std::vector<BlockedWork> ShortfallsOf(const Placement& placement) {
+  std::vector<BlockedWork> shortfalls;
   for (ShardIndex i = 0; i < placement.shards().size(); ++i) {
     const PlacedShard& shard = placement.shards()[i];
     if (placement.Margin(shard) < 0) {

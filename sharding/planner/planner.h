@@ -1,6 +1,6 @@
-// The planner: which replicas, leaders and arcs should change, given the cluster as it is. A pure
-// function of its input: no clock, no memory, no randomness; the order in which nodes and shards
-// are listed does not matter.
+// The planner: which replicas, leaders and slot ranges should change, given the cluster as it is. A
+// pure function of its input: no clock, no memory, no randomness; the order in which nodes and
+// shards are listed does not matter.
 //
 // It takes one step after the other, each the most urgent one of the cluster as it will be after
 // the steps before: repair; drain; leader zone; rules; splits; even numbers of replicas; of
@@ -65,10 +65,10 @@ enum class Obstacle : uint8_t {
   kNoTarget,  // no node may take the replica that should be added or moved
 };
 
-struct Shortfall {
+struct BlockedWork {
   ShardId shard;
   Obstacle obstacle;
-  friend bool operator==(const Shortfall&, const Shortfall&) = default;
+  friend bool operator==(const BlockedWork&, const BlockedWork&) = default;
 };
 
 struct Plan {
@@ -78,7 +78,7 @@ struct Plan {
   // for the second time. Later steps depend on these, and are planned again once these have begun.
   size_t at_once = 0;
   // What stays undone when all steps are carried out, by shard.
-  std::vector<Shortfall> shortfalls;
+  std::vector<BlockedWork> shortfalls;
   // Whether these steps are the whole plan. False: a limit cut the plan off, or further planning
   // has to wait for splits to finish.
   bool complete = true;

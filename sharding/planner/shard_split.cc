@@ -19,7 +19,7 @@ uint64_t Distance(uint64_t a, uint64_t b) { return a < b ? b - a : a - b; }
 
 struct Cut {
   uint64_t difference = 0;   // between the two sides
-  uint64_t from_middle = 0;  // of the arc: between two samples any slot would do
+  uint64_t from_middle = 0;  // of the slot range: between two samples any slot would do
   uint32_t at = 0;
   friend auto operator<=>(const Cut&, const Cut&) = default;
 };
@@ -82,8 +82,8 @@ bool HasAllShards(const Placement& placement, const PlannerOptions& options) {
 }  // namespace
 
 std::optional<Slot> SplitPoint(const ShardView& shard, SplitBy by) {
-  const uint32_t first = shard.arc.first.value;
-  const uint32_t last = shard.arc.last.value;
+  const uint32_t first = shard.slot_range.first.value;
+  const uint32_t last = shard.slot_range.last.value;
   if (first == last) return std::nullopt;
   const uint32_t middle = first + (last - first + 1) / 2;
   const auto amount = [by](const SlotSample& s) {
@@ -146,7 +146,7 @@ StepGroup NextSplitForNodes(const Placement& placement, const PlannerOptions& op
   }
   // A narrower shard is no substitute for a wide one that must wait, because splits are permanent.
   const auto width = [](const PlacedShard& shard) {
-    const int slots = shard.arc.last.value - shard.arc.first.value + 1;
+    const int slots = shard.slot_range.last.value - shard.slot_range.first.value + 1;
     return HoldsKeys(shard) ? slots / (shard.splitting ? 2 : 1) : 0;
   };
   int widest = 0;

@@ -1,4 +1,4 @@
-// Where to cut an arc.
+// Where to cut a slot range.
 #ifndef FLOTILLA_SHARDING_PLANNER_SHARD_SPLIT_H_
 #define FLOTILLA_SHARDING_PLANNER_SHARD_SPLIT_H_
 
@@ -12,8 +12,8 @@ namespace flotilla::sharding {
 enum class SplitBy : uint8_t { kBytes, kLoad };
 
 // The first slot of the child that makes the two sides most equal, by the shard's samples, or in
-// the middle of the arc where there are none. None when it would not help: the arc is one slot, or
-// nearly everything is in one.
+// the middle of the slot range where there are none. None when it would not help: the slot range is
+// one slot, or nearly everything is in one.
 std::optional<Slot> SplitPoint(const ShardView& shard, SplitBy by);
 
 }  // namespace flotilla::sharding

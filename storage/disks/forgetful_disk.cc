@@ -12,9 +12,9 @@ absl::Status MissingPath(const std::string& path) {
   return absl::NotFoundError(path + ": no such file or folder");
 }
 
-std::string WithoutSlashes(std::string folder) {
-  while (folder.size() > 1 && folder.back() == '/') folder.pop_back();
-  return folder;
+std::string WithoutSlashes(std::string dir) {
+  while (dir.size() > 1 && dir.back() == '/') dir.pop_back();
+  return dir;
 }
 
 }  // namespace
@@ -97,7 +97,7 @@ class ForgetfulDisk::OpenFile : public File {
   // Checks for space at write time, because running out during the sync would be fatal.
   absl::Status CheckSpace(uint64_t bytes) const {
     FLOTILLA_ASSIGN_OR_RETURN(const uint64_t free,
-                              node_->disk.FreeBytes(ParentFolder(node_->attic_path)));
+                              node_->disk.FreeBytes(ParentDir(node_->attic_path)));
     return bytes <= free ? absl::OkStatus()
                          : absl::ResourceExhaustedError("write: no space left on disk");
   }
@@ -116,19 +116,19 @@ class ForgetfulDisk::OpenFile : public File {
   const bool writable_;
 };
 
-ForgetfulDisk::ForgetfulDisk(Disk& disk, std::string folder)
-    : disk_(disk), folder_(WithoutSlashes(std::move(folder))) {}
+ForgetfulDisk::ForgetfulDisk(Disk& disk, std::string dir)
+    : disk_(disk), dir_(WithoutSlashes(std::move(dir))) {}
 
 std::optional<std::string_view> ForgetfulDisk::Inside(std::string_view path) const {
-  if (!path.starts_with(folder_)) return std::nullopt;
-  path.remove_prefix(folder_.size());
+  if (!path.starts_with(dir_)) return std::nullopt;
+  path.remove_prefix(dir_.size());
   if (!path.empty() && path.front() != '/') return std::nullopt;
   return path.substr(std::min(path.find_first_not_of('/'), path.size()));
 }
 
 absl::StatusOr<ForgetfulTree*> ForgetfulDisk::Tree() {
   if (tree_ == nullptr) {
-    FLOTILLA_ASSIGN_OR_RETURN(tree_, ForgetfulTree::Load(disk_, folder_));
+    FLOTILLA_ASSIGN_OR_RETURN(tree_, ForgetfulTree::Load(disk_, dir_));
   }
   return tree_.get();
 }
@@ -140,7 +140,7 @@ absl::StatusOr<ForgetfulNode::Ptr> ForgetfulDisk::FindFile(std::string_view path
   const bool may_create = mode == OpenMode::kCreate || mode == OpenMode::kCreateOrReuse;
   if (node == nullptr && may_create) return tree->CreateFile(path);
   if (node == nullptr) return MissingPath(std::string(path));
-  if (node->is_folder) return absl::InvalidArgumentError(std::string(path) + ": is a folder");
+  if (node->is_dir) return absl::InvalidArgumentError(std::string(path) + ": is a folder");
   if (mode == OpenMode::kCreate) return absl::AlreadyExistsError(std::string(path) + ": exists");
   return node;
 }
@@ -171,14 +171,14 @@ absl::StatusOr<bool> ForgetfulDisk::Exists(const std::string& path) {
   return tree->Find(*inside) != nullptr;
 }
 
-absl::StatusOr<std::vector<std::string>> ForgetfulDisk::List(const std::string& folder) {
-  const auto inside = Inside(folder);
-  if (!inside.has_value()) return disk_.List(folder);
+absl::StatusOr<std::vector<std::string>> ForgetfulDisk::List(const std::string& dir) {
+  const auto inside = Inside(dir);
+  if (!inside.has_value()) return disk_.List(dir);
   MutexLock lock(mu_);
   FLOTILLA_ASSIGN_OR_RETURN(const ForgetfulTree* const tree, Tree());
   const ForgetfulNode::Ptr node = tree->Find(*inside);
-  if (node == nullptr) return MissingPath(folder);
-  if (!node->is_folder) return absl::InvalidArgumentError(folder + ": is not a folder");
+  if (node == nullptr) return MissingPath(dir);
+  if (!node->is_dir) return absl::InvalidArgumentError(dir + ": is not a folder");
   std::vector<std::string> names;
   for (const auto& [name, child] : node->names) names.push_back(name);
   return names;
@@ -192,13 +192,13 @@ absl::Status ForgetfulDisk::Remove(const std::string& path) {
   return tree->Remove(*inside);
 }
 
-absl::Status ForgetfulDisk::RemoveTree(const std::string& folder) {
-  const auto inside = Inside(folder);
-  if (!inside.has_value()) return disk_.RemoveTree(folder);
+absl::Status ForgetfulDisk::RemoveTree(const std::string& dir) {
+  const auto inside = Inside(dir);
+  if (!inside.has_value()) return disk_.RemoveTree(dir);
   MutexLock lock(mu_);
   if (inside->empty()) {
     tree_.reset();
-    return disk_.RemoveTree(folder);
+    return disk_.RemoveTree(dir);
   }
   FLOTILLA_ASSIGN_OR_RETURN(ForgetfulTree* const tree, Tree());
   return tree->RemoveTree(*inside);
@@ -224,57 +224,57 @@ absl::Status ForgetfulDisk::Link(const std::string& from, const std::string& to)
   return tree->Link(*source, *target);
 }
 
-absl::Status ForgetfulDisk::CreateFolder(const std::string& folder) {
-  const auto inside = Inside(folder);
-  if (!inside.has_value() || inside->empty()) return disk_.CreateFolder(folder);
+absl::Status ForgetfulDisk::CreateDir(const std::string& dir) {
+  const auto inside = Inside(dir);
+  if (!inside.has_value() || inside->empty()) return disk_.CreateDir(dir);
   MutexLock lock(mu_);
   FLOTILLA_ASSIGN_OR_RETURN(ForgetfulTree* const tree, Tree());
-  return tree->CreateFolder(*inside);
+  return tree->CreateDir(*inside);
 }
 
-absl::StatusOr<std::string> ForgetfulDisk::HandOnNames(std::string_view folder) {
+absl::StatusOr<std::string> ForgetfulDisk::HandOnNames(std::string_view dir) {
   MutexLock lock(mu_);
   FLOTILLA_ASSIGN_OR_RETURN(ForgetfulTree* const tree, Tree());
-  const ForgetfulNode::Ptr node = tree->Find(folder);
-  if (node == nullptr || !node->is_folder) return MissingPath(std::string(folder));
+  const ForgetfulNode::Ptr node = tree->Find(dir);
+  if (node == nullptr || !node->is_dir) return MissingPath(std::string(dir));
   FLOTILLA_RETURN_IF_ERROR(tree->HandOnNames(*node));
-  return node->FolderPath();
+  return node->DirPath();
 }
 
-absl::Status ForgetfulDisk::SyncDir(const std::string& folder) {
-  const auto inside = Inside(folder);
-  if (!inside.has_value()) return disk_.SyncDir(folder);
+absl::Status ForgetfulDisk::SyncDir(const std::string& dir) {
+  const auto inside = Inside(dir);
+  if (!inside.has_value()) return disk_.SyncDir(dir);
   std::string before;
   for (;;) {
     FLOTILLA_ASSIGN_OR_RETURN(std::string path, HandOnNames(*inside));
     absl::Status synced = disk_.SyncDir(path);
-    // Retry if the folder has moved, which happens when its own name becomes durable.
+    // Retry if the directory has moved, which happens when its own name becomes durable.
     if (!absl::IsNotFound(synced) || path == before) return synced;
     before = std::move(path);
   }
 }
 
-absl::StatusOr<uint64_t> ForgetfulDisk::FreeBytes(const std::string& folder) {
-  const auto inside = Inside(folder);
-  if (!inside.has_value() || inside->empty()) return disk_.FreeBytes(folder);
+absl::StatusOr<uint64_t> ForgetfulDisk::FreeBytes(const std::string& dir) {
+  const auto inside = Inside(dir);
+  if (!inside.has_value() || inside->empty()) return disk_.FreeBytes(dir);
   MutexLock lock(mu_);
   FLOTILLA_ASSIGN_OR_RETURN(const ForgetfulTree* const tree, Tree());
-  if (tree->Find(*inside) == nullptr) return MissingPath(folder);
+  if (tree->Find(*inside) == nullptr) return MissingPath(dir);
   return disk_.FreeBytes(tree->attic());
 }
 
 absl::StatusOr<std::unique_ptr<FileLock>> ForgetfulDisk::Lock(const std::string& path) {
   MutexLock lock(mu_);
   const auto inside = Inside(path);
-  // The first lock must be available before the folder is read.
+  // The first lock must be available before the directory is read.
   if (!inside.has_value() || tree_ == nullptr) return disk_.Lock(path);
-  const std::string parent = ParentFolder(*inside);
-  const ForgetfulNode::Ptr folder = tree_->Find(parent);
-  if (folder == nullptr || !folder->is_folder) return MissingPath(path);
+  const std::string parent = ParentDir(*inside);
+  const ForgetfulNode::Ptr dir = tree_->Find(parent);
+  if (dir == nullptr || !dir->is_dir) return MissingPath(path);
   const std::string name(inside->substr(inside->rfind('/') + 1));
   FLOTILLA_ASSIGN_OR_RETURN(std::unique_ptr<FileLock> held,
-                            disk_.Lock(JoinPath(folder->FolderPath(), name)));
-  if (!folder->names.contains(name)) FLOTILLA_RETURN_IF_ERROR(tree_->Adopt(*folder, name));
+                            disk_.Lock(JoinPath(dir->DirPath(), name)));
+  if (!dir->names.contains(name)) FLOTILLA_RETURN_IF_ERROR(tree_->Adopt(*dir, name));
   return held;
 }
 

@@ -1,11 +1,11 @@
 // The names of a ForgetfulDisk (forgetful_disk.h): a tree in memory, in which every change is seen
-// at once, over a folder of another disk, which gets a change when the folder of the name is
+// at once, over a directory of another disk, which gets a change when the directory of the name is
 // synced.
 //
-// A separate folder, the attic, holds whatever lacks a durable name. Every file has a hard link
-// there, which stays valid when its other names change, and a folder stays there until its own name
-// is durable. The attic is the only difference between a kill and a power cut; the next process
-// empties it.
+// A separate directory, the attic, holds whatever lacks a durable name. Every file has a hard link
+// there, which stays valid when its other names change, and a directory stays there until its own
+// name is durable. The attic is the only difference between a kill and a power cut; the next
+// process empties it.
 //
 // Not thread-safe, but for the contents of files.
 #ifndef FLOTILLA_STORAGE_DISKS_FORGETFUL_TREE_H_
@@ -29,38 +29,38 @@
 
 namespace flotilla::storage {
 
-// A file or a folder, whatever its names. Hard links are several names of one node. It lives as
+// A file or a directory, whatever its names. Hard links are several names of one node. It lives as
 // long as it has a name, seen or durable, or is open.
 struct ForgetfulNode {
   using Ptr = std::shared_ptr<ForgetfulNode>;
   using Names = std::map<std::string, Ptr>;
-  // A name change within one folder. Either name may be empty; a rename has both.
+  // A name change within one directory. Either name may be empty; a rename has both.
   struct Change {
     std::string erase{};
     std::string put{};
     Ptr node{};
   };
 
-  ForgetfulNode(Disk& its_disk, std::string path, bool folder)
-      : disk(its_disk), attic_path(std::move(path)), is_folder(folder) {}
+  ForgetfulNode(Disk& its_disk, std::string path, bool dir)
+      : disk(its_disk), attic_path(std::move(path)), is_dir(dir) {}
   // Takes it off the disk.
   ~ForgetfulNode();
   ForgetfulNode(const ForgetfulNode&) = delete;
   ForgetfulNode& operator=(const ForgetfulNode&) = delete;
 
-  // Where the disk has this folder.
-  std::string FolderPath() const;
+  // Where the disk has this directory.
+  std::string DirPath() const;
 
   Disk& disk;
   // Empty for the root.
   const std::string attic_path;
-  const bool is_folder;
+  const bool is_dir;
 
   // Used for files that this process has opened.
   Mutex mu;
   std::optional<UnsyncedContents> contents ABSL_GUARDED_BY(mu);
 
-  // Used for folders. Applying `unsynced` in order to `durable_names` gives `names`.
+  // Used for directories. Applying `unsynced` in order to `durable_names` gives `names`.
   Names names;
   Names durable_names;
   std::deque<Change> unsynced;
@@ -71,42 +71,43 @@ struct ForgetfulNode {
 
 class ForgetfulTree {
  public:
-  // Empties the attic and reads `folder`, which exists. kFailedPrecondition when another process
+  // Empties the attic and reads `dir`, which exists. kFailedPrecondition when another process
   // uses it in this way.
-  static absl::StatusOr<std::unique_ptr<ForgetfulTree>> Load(Disk& disk, const std::string& folder);
+  static absl::StatusOr<std::unique_ptr<ForgetfulTree>> Load(Disk& disk, const std::string& dir);
   // Removes the attic that an earlier process left, unless one uses it.
-  static absl::Status RemoveAttic(Disk& disk, const std::string& folder);
+  static absl::Status RemoveAttic(Disk& disk, const std::string& dir);
   ~ForgetfulTree();
 
-  // All paths are relative to the folder; "" is itself. Null when there is none.
+  // All paths are relative to the directory; "" is itself. Null when there is none.
   ForgetfulNode::Ptr Find(std::string_view path) const;
 
   // Errors: as those of Disk.
   absl::StatusOr<ForgetfulNode::Ptr> CreateFile(std::string_view path);
-  absl::Status CreateFolder(std::string_view path);
+  absl::Status CreateDir(std::string_view path);
   absl::Status Remove(std::string_view path);
   absl::Status RemoveTree(std::string_view path);
   absl::Status Rename(std::string_view from, std::string_view to);
   absl::Status Link(std::string_view from, std::string_view to);
-  // Applies the folder's pending changes to the disk, each atomically, so a kill leaves a prefix.
-  absl::Status HandOnNames(ForgetfulNode& folder);
+  // Applies the directory's pending changes to the disk, each atomically, so a kill leaves a
+  // prefix.
+  absl::Status HandOnNames(ForgetfulNode& dir);
   // Adds a file to the tree that was created directly on the underlying disk.
-  absl::Status Adopt(ForgetfulNode& folder, const std::string& name);
+  absl::Status Adopt(ForgetfulNode& dir, const std::string& name);
 
   const std::string& attic() const { return attic_; }
 
  private:
   struct Place {
-    ForgetfulNode::Ptr folder;  // null when missing
+    ForgetfulNode::Ptr dir;  // null when missing
     std::string name;
     ForgetfulNode::Ptr node;  // null when missing
   };
 
-  ForgetfulTree(Disk& disk, const std::string& folder, std::unique_ptr<FileLock> lock);
+  ForgetfulTree(Disk& disk, const std::string& dir, std::unique_ptr<FileLock> lock);
   Place Locate(std::string_view path) const;
-  ForgetfulNode::Ptr NewNode(std::string_view name, bool is_folder);
-  absl::Status LoadNames(ForgetfulNode& folder);
-  absl::Status HandOn(ForgetfulNode& folder, const ForgetfulNode::Change& change);
+  ForgetfulNode::Ptr NewNode(std::string_view name, bool is_dir);
+  absl::Status LoadNames(ForgetfulNode& dir);
+  absl::Status HandOn(ForgetfulNode& dir, const ForgetfulNode::Change& change);
   absl::Status Move(ForgetfulNode& from, const std::string& name, ForgetfulNode& to,
                     const std::string& new_name);
 

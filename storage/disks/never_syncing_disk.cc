@@ -40,9 +40,9 @@ absl::StatusOr<std::unique_ptr<File>> NeverSyncingDisk::Open(const std::string& 
   return std::make_unique<NeverSyncingFile>(std::move(file));
 }
 
-absl::Status NeverSyncingDisk::SyncDir(const std::string& folder) {
-  FLOTILLA_ASSIGN_OR_RETURN(const bool exists, disk_.Exists(folder));
-  return exists ? absl::OkStatus() : absl::NotFoundError(folder + ": no such folder");
+absl::Status NeverSyncingDisk::SyncDir(const std::string& dir) {
+  FLOTILLA_ASSIGN_OR_RETURN(const bool exists, disk_.Exists(dir));
+  return exists ? absl::OkStatus() : absl::NotFoundError(dir + ": no such folder");
 }
 
 }  // namespace flotilla::storage

@@ -19,25 +19,23 @@ class NeverSyncingDisk : public Disk {
   explicit NeverSyncingDisk(Disk& disk) : disk_(disk) {}
 
   absl::StatusOr<std::unique_ptr<File>> Open(const std::string& path, OpenMode mode) override;
-  absl::Status SyncDir(const std::string& folder) override;
+  absl::Status SyncDir(const std::string& dir) override;
 
   absl::StatusOr<bool> Exists(const std::string& path) override { return disk_.Exists(path); }
-  absl::StatusOr<std::vector<std::string>> List(const std::string& folder) override {
-    return disk_.List(folder);
+  absl::StatusOr<std::vector<std::string>> List(const std::string& dir) override {
+    return disk_.List(dir);
   }
   absl::Status Remove(const std::string& path) override { return disk_.Remove(path); }
-  absl::Status RemoveTree(const std::string& folder) override { return disk_.RemoveTree(folder); }
+  absl::Status RemoveTree(const std::string& dir) override { return disk_.RemoveTree(dir); }
   absl::Status Rename(const std::string& from, const std::string& to) override {
     return disk_.Rename(from, to);
   }
   absl::Status Link(const std::string& from, const std::string& to) override {
     return disk_.Link(from, to);
   }
-  absl::Status CreateFolder(const std::string& folder) override {
-    return disk_.CreateFolder(folder);
-  }
-  absl::StatusOr<uint64_t> FreeBytes(const std::string& folder) override {
-    return disk_.FreeBytes(folder);
+  absl::Status CreateDir(const std::string& dir) override { return disk_.CreateDir(dir); }
+  absl::StatusOr<uint64_t> FreeBytes(const std::string& dir) override {
+    return disk_.FreeBytes(dir);
   }
   absl::StatusOr<std::unique_ptr<FileLock>> Lock(const std::string& path) override {
     return disk_.Lock(path);

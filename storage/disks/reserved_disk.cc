@@ -12,7 +12,7 @@ namespace {
 // cause.
 constexpr int kTries = 5;
 constexpr uint64_t kBlockBytes = 4096;
-// A name, a folder, a few blocks of the file system's own.
+// A name, a directory, a few blocks of the file system's own.
 constexpr uint64_t kNameBytes = kBlockBytes;
 // With less free space than this, an error may be due to a full disk.
 constexpr uint64_t kLittleBytes = 1 << 20;
@@ -144,19 +144,19 @@ void ReservedDisk::TakeBack(uint64_t before) {
 absl::Status ReservedDisk::Refill() {
   MutexLock lock(mu_);
   FLOTILLA_ASSIGN_OR_RETURN(const uint64_t size, Size());
-  FLOTILLA_ASSIGN_OR_RETURN(const uint64_t free, disk_.FreeBytes(ParentFolder(path_)));
+  FLOTILLA_ASSIGN_OR_RETURN(const uint64_t free, disk_.FreeBytes(ParentDir(path_)));
   const uint64_t wanted = std::min(bytes_, (size + free) / 2);
   // Skip small refills.
   if (wanted < size + std::max(bytes_ / 16, uint64_t{1})) return absl::OkStatus();
   return SetSize(wanted);
 }
 
-absl::StatusOr<uint64_t> ReservedDisk::FreeBytes(const std::string& folder) {
+absl::StatusOr<uint64_t> ReservedDisk::FreeBytes(const std::string& dir) {
   // A later call retries a failed refill.
-  if (JoinPath(folder, path_.substr(path_.rfind('/') + 1)) == path_) Refill().IgnoreError();
+  if (JoinPath(dir, path_.substr(path_.rfind('/') + 1)) == path_) Refill().IgnoreError();
   // Read both sizes under the lock, because space moves between them.
   MutexLock lock(mu_);
-  FLOTILLA_ASSIGN_OR_RETURN(const uint64_t free, disk_.FreeBytes(folder));
+  FLOTILLA_ASSIGN_OR_RETURN(const uint64_t free, disk_.FreeBytes(dir));
   return free + Size().value_or(0);
 }
 
@@ -167,7 +167,7 @@ absl::StatusOr<std::unique_ptr<File>> ReservedDisk::Open(const std::string& path
   auto file = disk_.Open(path, mode);
   // kResourceExhausted may also mean too many open files, so check the free space.
   if (absl::IsResourceExhausted(file.status()) &&
-      disk_.FreeBytes(ParentFolder(path)).value_or(0) < kLittleBytes) {
+      disk_.FreeBytes(ParentDir(path)).value_or(0) < kLittleBytes) {
     file = WithSpace(kNameBytes, 0, [&] { return disk_.Open(path, mode); });
   }
   FLOTILLA_RETURN_IF_ERROR(file.status());
@@ -183,8 +183,8 @@ absl::Status ReservedDisk::RemoveGradually(const std::string& path) {
   return KeepingSpace([&] { return disk_.RemoveGradually(path); });
 }
 
-absl::Status ReservedDisk::RemoveTree(const std::string& folder) {
-  return KeepingSpace([&] { return disk_.RemoveTree(folder); });
+absl::Status ReservedDisk::RemoveTree(const std::string& dir) {
+  return KeepingSpace([&] { return disk_.RemoveTree(dir); });
 }
 
 absl::Status ReservedDisk::Rename(const std::string& from, const std::string& to) {
@@ -197,8 +197,8 @@ absl::Status ReservedDisk::Link(const std::string& from, const std::string& to) 
   return WithSpace(kNameBytes, 0, [&] { return disk_.Link(from, to); });
 }
 
-absl::Status ReservedDisk::CreateFolder(const std::string& folder) {
-  return WithSpace(kNameBytes, 0, [&] { return disk_.CreateFolder(folder); });
+absl::Status ReservedDisk::CreateDir(const std::string& dir) {
+  return WithSpace(kNameBytes, 0, [&] { return disk_.CreateDir(dir); });
 }
 
 absl::StatusOr<std::unique_ptr<FileLock>> ReservedDisk::Lock(const std::string& path) {

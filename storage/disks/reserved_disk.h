@@ -33,22 +33,22 @@ class ReservedDisk : public Disk {
   // Tables can be written later, so they leave some reserve for the files needed to open a shard.
   static constexpr uint64_t KeptFromTables(uint64_t bytes) { return bytes / 4; }
 
-  // Counts the whole reserve as free. A call for the reserve's own folder, which the node makes
+  // Counts the whole reserve as free. A call for the reserve's own directory, which the node makes
   // periodically, also refills the reserve, taking at most as much as it leaves free.
-  absl::StatusOr<uint64_t> FreeBytes(const std::string& folder) override;
+  absl::StatusOr<uint64_t> FreeBytes(const std::string& dir) override;
 
   absl::StatusOr<std::unique_ptr<File>> Open(const std::string& path, OpenMode mode) override;
   absl::StatusOr<bool> Exists(const std::string& path) override { return disk_.Exists(path); }
-  absl::StatusOr<std::vector<std::string>> List(const std::string& folder) override {
-    return disk_.List(folder);
+  absl::StatusOr<std::vector<std::string>> List(const std::string& dir) override {
+    return disk_.List(dir);
   }
   absl::Status Remove(const std::string& path) override;
   absl::Status RemoveGradually(const std::string& path) override;
-  absl::Status RemoveTree(const std::string& folder) override;
+  absl::Status RemoveTree(const std::string& dir) override;
   absl::Status Rename(const std::string& from, const std::string& to) override;
   absl::Status Link(const std::string& from, const std::string& to) override;
-  absl::Status CreateFolder(const std::string& folder) override;
-  absl::Status SyncDir(const std::string& folder) override { return disk_.SyncDir(folder); }
+  absl::Status CreateDir(const std::string& dir) override;
+  absl::Status SyncDir(const std::string& dir) override { return disk_.SyncDir(dir); }
   absl::StatusOr<std::unique_ptr<FileLock>> Lock(const std::string& path) override;
 
  private:
@@ -68,7 +68,7 @@ class ReservedDisk : public Disk {
   void TakeBack(uint64_t before) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   uint64_t Missing() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   // Without the reserve.
-  uint64_t FreeNow() { return disk_.FreeBytes(ParentFolder(path_)).value_or(0); }
+  uint64_t FreeNow() { return disk_.FreeBytes(ParentDir(path_)).value_or(0); }
   absl::StatusOr<uint64_t> Size() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   absl::Status SetSize(uint64_t bytes) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
 

@@ -1,36 +1,37 @@
 #include "storage/leveldb/compaction_room.h"
 
 #include <algorithm>
-#include <chrono>
+
+#include "base/limit.h"
 
 namespace flotilla::storage {
 namespace {
 
-constexpr Duration kFirstCompactionPause = std::chrono::seconds(10);
-constexpr Duration kLongestCompactionPause = std::chrono::hours(1);
+FLOTILLA_LIMIT(Duration, kFirstCompactionPause, 10s, 100ms);
+FLOTILLA_LIMIT(Duration, kLongestCompactionPause, 1h, 10s);
 // The database of so old a shortage has most likely been removed.
-constexpr Duration kShortageKept = std::chrono::hours(24);
+FLOTILLA_LIMIT(Duration, kShortageKept, 24h, 1s);
 
 uint64_t HalfAsMuchAgain(uint64_t bytes) { return bytes + bytes / 2; }
 
 }  // namespace
 
-bool CompactionRoom::Admits(const std::string& folder, const Job& job) const {
+bool CompactionRoom::Admits(const std::string& dir, const Job& job) const {
   if (!job.is_awaited && job.free_bytes < least_) return false;
   MutexLock lock(mu_);
-  const auto found = shortages_.find({folder, job.kind});
+  const auto found = shortages_.find({dir, job.kind});
   if (found == shortages_.end() || job.free_bytes >= found->second.needed_bytes) return true;
   const Shortage& shortage = found->second;
   return job.is_awaited &&
          (shortage.may_try_early || clock_.Now() >= shortage.failed_at + shortage.pause);
 }
 
-void CompactionRoom::RanOut(const std::string& folder, const Job& job, uint64_t left_bytes) {
+void CompactionRoom::RanOut(const std::string& dir, const Job& job, uint64_t left_bytes) {
   const MonoTime now = clock_.Now();
   MutexLock lock(mu_);
   std::erase_if(shortages_,
                 [now](const auto& one) { return now > one.second.failed_at + kShortageKept; });
-  Shortage& shortage = shortages_[{folder, job.kind}];
+  Shortage& shortage = shortages_[{dir, job.kind}];
   // What was thought enough was too little, perhaps because several databases shared it.
   if (job.free_bytes >= shortage.needed_bytes) {
     shortage.needed_bytes = HalfAsMuchAgain(shortage.needed_bytes);
@@ -45,9 +46,9 @@ void CompactionRoom::RanOut(const std::string& folder, const Job& job, uint64_t 
   }
 }
 
-void CompactionRoom::Fitted(const std::string& folder, const Job& job) {
+void CompactionRoom::Fitted(const std::string& dir, const Job& job) {
   MutexLock lock(mu_);
-  const auto found = shortages_.find({folder, job.kind});
+  const auto found = shortages_.find({dir, job.kind});
   if (found == shortages_.end()) return;
   // A small job that fitted into little room says nothing about the one that failed.
   if (job.free_bytes >= found->second.needed_bytes ||
@@ -56,24 +57,24 @@ void CompactionRoom::Fitted(const std::string& folder, const Job& job) {
   }
 }
 
-void CompactionRoom::AllowEarlyTry(const std::string& folder) {
+void CompactionRoom::AllowEarlyTry(const std::string& dir) {
   MutexLock lock(mu_);
-  const auto found = shortages_.find({folder, Kind::kCompaction});
+  const auto found = shortages_.find({dir, Kind::kCompaction});
   if (found != shortages_.end()) found->second.may_try_early = true;
 }
 
-bool CompactionRoom::Reserve(const std::string& folder, uint64_t bytes, uint64_t free_bytes) {
+bool CompactionRoom::Reserve(const std::string& dir, uint64_t bytes, uint64_t free_bytes) {
   MutexLock lock(mu_);
   uint64_t total = bytes;
-  for (const auto& [other, of_other] : reserved_) total += other == folder ? 0 : of_other;
+  for (const auto& [other, of_other] : reserved_) total += other == dir ? 0 : of_other;
   if (total > free_bytes) return false;
-  reserved_[folder] = bytes;
+  reserved_[dir] = bytes;
   return true;
 }
 
-void CompactionRoom::Release(const std::string& folder) {
+void CompactionRoom::Release(const std::string& dir) {
   MutexLock lock(mu_);
-  reserved_.erase(folder);
+  reserved_.erase(dir);
 }
 
 }  // namespace flotilla::storage

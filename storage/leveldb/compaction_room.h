@@ -36,18 +36,18 @@ class CompactionRoom {
   // A job that nobody waits for needs at least `least_bytes`. The clock outlives this.
   CompactionRoom(uint64_t least_bytes, const Clock& clock) : least_(least_bytes), clock_(clock) {}
 
-  bool Admits(const std::string& folder, const Job& job) const;
+  bool Admits(const std::string& dir, const Job& job) const;
   // `left_bytes` still counted as free when it failed, such as a reserve that tables may not use.
-  void RanOut(const std::string& folder, const Job& job, uint64_t left_bytes);
-  void Fitted(const std::string& folder, const Job& job);
+  void RanOut(const std::string& dir, const Job& job, uint64_t left_bytes);
+  void Fitted(const std::string& dir, const Job& job);
   // Ends the current pause of the compaction, which new deletions may have made smaller. Another
   // failure begins the next, longer pause.
-  void AllowEarlyTry(const std::string& folder);
+  void AllowEarlyTry(const std::string& dir);
 
   // Sets `bytes` aside for the database's flushes, in place of what it has set aside before.
   // Returns false, and changes nothing, if the flushes of other databases leave less.
-  [[nodiscard]] bool Reserve(const std::string& folder, uint64_t bytes, uint64_t free_bytes);
-  void Release(const std::string& folder);
+  [[nodiscard]] bool Reserve(const std::string& dir, uint64_t bytes, uint64_t free_bytes);
+  void Release(const std::string& dir);
 
  private:
   struct Shortage {

@@ -4,7 +4,7 @@
 #include <string_view>
 
 #include "base/status_macros.h"
-#include "storage/durable_folder.h"
+#include "storage/durable_dir.h"
 #include "storage/leveldb/leveldb_recovery.h"
 
 namespace flotilla::storage {
@@ -28,7 +28,7 @@ absl::StatusOr<std::string> ReadPrefix(Disk& disk, const std::string& path, uint
 absl::Status LinkTable(Disk& disk, const std::string& from, const std::string& to) {
   absl::Status linked = disk.Link(from, to);
   if (!absl::IsNotFound(linked)) return linked;
-  // It may also be the copy's folder that is missing, which leaves the database whole.
+  // It may also be the copy's directory that is missing, which leaves the database whole.
   FLOTILLA_ASSIGN_OR_RETURN(const bool exists, disk.Exists(from));
   return exists ? linked : Lost(from);
 }
@@ -36,7 +36,7 @@ absl::Status LinkTable(Disk& disk, const std::string& from, const std::string& t
 }  // namespace
 
 absl::StatusOr<ManifestPosition> CopyLevelDB(Disk& disk, LevelDBEnv& env, const std::string& from,
-                                             const std::string& folder,
+                                             const std::string& dir,
                                              std::optional<uint64_t> last_sequence) {
   // Pause removals before reading the MANIFEST: the tables it names must stay until they are
   // linked.
@@ -49,13 +49,13 @@ absl::StatusOr<ManifestPosition> CopyLevelDB(Disk& disk, LevelDBEnv& env, const 
                             ReadManifest(manifest, position.synced_bytes));
   if (last_sequence.has_value()) AppendLastSequence(*last_sequence, manifest);
 
-  FLOTILLA_RETURN_IF_ERROR(CreateEmptyFolder(disk, folder));
+  FLOTILLA_RETURN_IF_ERROR(CreateEmptyDir(disk, dir));
   for (const auto& [number, size] : contents.tables) {
     const std::string table = LevelDBTableName(number);
-    FLOTILLA_RETURN_IF_ERROR(LinkTable(disk, JoinPath(from, table), JoinPath(folder, table)));
+    FLOTILLA_RETURN_IF_ERROR(LinkTable(disk, JoinPath(from, table), JoinPath(dir, table)));
   }
-  FLOTILLA_RETURN_IF_ERROR(WriteFile(disk, JoinPath(folder, manifest_name), manifest));
-  FLOTILLA_RETURN_IF_ERROR(WriteFile(disk, JoinPath(folder, "CURRENT"), manifest_name + "\n"));
+  FLOTILLA_RETURN_IF_ERROR(WriteFile(disk, JoinPath(dir, manifest_name), manifest));
+  FLOTILLA_RETURN_IF_ERROR(WriteFile(disk, JoinPath(dir, "CURRENT"), manifest_name + "\n"));
   return ManifestPosition{position.number, manifest.size()};
 }
 

@@ -13,12 +13,12 @@
 
 namespace flotilla::storage {
 
-// Makes `folder` an independent copy of the database in `from`. Copies the synced part of the
+// Makes `dir` an independent copy of the database in `from`. Copies the synced part of the
 // MANIFEST and hard-links the tables it names, which are immutable. Returns the copy's note. Only
 // the copy's tables are durable; opening it for writing creates a durable MANIFEST and CURRENT.
 // The copy hides the writes after `last_sequence`. kDataLoss: the database has lost a file.
 absl::StatusOr<ManifestPosition> CopyLevelDB(Disk& disk, LevelDBEnv& env, const std::string& from,
-                                             const std::string& folder,
+                                             const std::string& dir,
                                              std::optional<uint64_t> last_sequence = std::nullopt);
 
 }  // namespace flotilla::storage

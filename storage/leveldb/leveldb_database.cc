@@ -6,7 +6,7 @@
 #include "base/check.h"
 #include "base/coding.h"
 #include "base/status_macros.h"
-#include "storage/durable_folder.h"
+#include "storage/durable_dir.h"
 #include "storage/format_kinds.h"
 #include "storage/leveldb/leveldb_recovery.h"
 #include "storage/leveldb/leveldb_status.h"
@@ -76,25 +76,24 @@ absl::Status LevelDBDatabase::Explain(const leveldb::Status& status) const {
 }
 
 absl::StatusOr<std::shared_ptr<LevelDBDatabase>> LevelDBOpener::Open(
-    const std::string& folder, LevelDBEnv::Mode mode, std::string_view note, bool create,
+    const std::string& dir, LevelDBEnv::Mode mode, std::string_view note, bool create,
     LevelDBEnv::DurableListener listener, TableSizes sizes) const {
-  FLOTILLA_ASSIGN_OR_RETURN(FolderState found,
-                            InspectLevelDBFolder(world.disk, folder, note, sizes));
-  if (!found.exists && !create) return absl::NotFoundError(folder + " has no database");
+  FLOTILLA_ASSIGN_OR_RETURN(DirState found, InspectLevelDBDir(world.disk, dir, note, sizes));
+  if (!found.exists && !create) return absl::NotFoundError(dir + " has no database");
   if (!found.exists) {
-    FLOTILLA_RETURN_IF_ERROR(world.disk.CreateFolder(folder));
-    FLOTILLA_RETURN_IF_ERROR(world.Synced(SyncFolderAndParents(world.disk, folder)));
+    FLOTILLA_RETURN_IF_ERROR(world.disk.CreateDir(dir));
+    FLOTILLA_RETURN_IF_ERROR(world.Synced(SyncDirAndParents(world.disk, dir)));
   }
   leveldb::Options with_env = options;
   with_env.create_if_missing = !found.exists;
   auto database = std::make_shared<LevelDBDatabase>(
       world.pool,
-      std::make_unique<LevelDBEnv>(world, folder, mode, std::move(found), std::move(listener)));
+      std::make_unique<LevelDBEnv>(world, dir, mode, std::move(found), std::move(listener)));
   with_env.env = database->env.get();
   leveldb::DB* db = nullptr;
-  const leveldb::Status opened = leveldb::DB::Open(with_env, folder, &db);
+  const leveldb::Status opened = leveldb::DB::Open(with_env, dir, &db);
   database->db.reset(db);
-  if (!opened.ok()) return Annotate(database->Explain(opened), folder);
+  if (!opened.ok()) return Annotate(database->Explain(opened), dir);
   world.pool.Settle();
   FLOTILLA_ASSIGN_OR_RETURN(const LogIndex index, ReadAppliedRow(*database));
   database->env->Opened(index);

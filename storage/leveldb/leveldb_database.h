@@ -48,7 +48,7 @@ struct LevelDBOpener {
 
   // `note`, `create` and errors: as EngineSource::Open. `listener` may be null when read-only.
   absl::StatusOr<std::shared_ptr<LevelDBDatabase>> Open(
-      const std::string& folder, LevelDBEnv::Mode mode, std::string_view note, bool create,
+      const std::string& dir, LevelDBEnv::Mode mode, std::string_view note, bool create,
       LevelDBEnv::DurableListener listener, TableSizes sizes = TableSizes::kChecked) const;
 };
 

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "base/check.h"
+#include "base/limit.h"
 #include "base/status_macros.h"
 #include "storage/leveldb/leveldb_checkpoint.h"
 #include "storage/leveldb/leveldb_reader.h"
@@ -17,7 +18,7 @@ namespace {
 // The smallest rows take about this many times their size in a memtable.
 constexpr uint64_t kGrowthMax = 8;
 // The disk is asked for its free space at least once in so many bytes of writes.
-constexpr uint64_t kUncheckedBytesMax = 4 << 20;
+FLOTILLA_LIMIT(uint64_t, kUncheckedBytesMax, 4 << 20, 1);
 
 // After a failed background job LevelDB refuses writes for good. A full disk must not sound as if
 // the same call could succeed later: only CheckSpace's refusal means that.
@@ -35,6 +36,13 @@ absl::Status DiskIsFull(uint64_t free_bytes, const std::string& detail) {
 uint64_t SpaceToFlush(uint64_t unflushed_bytes) {
   constexpr uint64_t kOverhead = 64 << 10;
   return unflushed_bytes + unflushed_bytes / 4 + kOverhead;
+}
+
+// Returns the number of files in level 0, by which it sets the priority.
+int PrioritizeCompactions(LevelDBDatabase& open) {
+  const int files = Level0Files(*open.db);
+  open.env->SetBehind(files >= kLevel0BehindFiles);
+  return files;
 }
 
 // In key order each insertion finds most of its way through the memtable in the processor's cache.
@@ -55,17 +63,17 @@ std::vector<const WriteBatch::Operation*> LastOfEachKey(const WriteBatch& batch)
 
 absl::StatusOr<std::unique_ptr<Engine>> LevelDBEngine::Open(const LevelDBOptions& options,
                                                             const LevelDBOpener& opener,
-                                                            const std::string& folder,
+                                                            const std::string& dir,
                                                             std::string_view note, bool create,
                                                             TableSizes sizes) {
-  std::unique_ptr<LevelDBEngine> engine(new LevelDBEngine(options, opener, folder));
+  std::unique_ptr<LevelDBEngine> engine(new LevelDBEngine(options, opener, dir));
   MutexLock lock(engine->database_mu_);
   FLOTILLA_RETURN_IF_ERROR(engine->OpenDatabase(note, create, sizes));
   return engine;
 }
 
 LevelDBEngine::~LevelDBEngine() {
-  opener_.world.compaction_room.Release(folder_);
+  opener_.world.compaction_room.Release(dir_);
   MutexLock lock(database_mu_);
   FLOTILLA_CHECK_MSG(!database_.ok() || database_->use_count() == 1,
                      "views and iterators must go before their engine");
@@ -73,7 +81,7 @@ LevelDBEngine::~LevelDBEngine() {
 
 absl::Status LevelDBEngine::OpenDatabase(std::string_view note, bool create, TableSizes sizes) {
   database_ = opener_.Open(
-      folder_, LevelDBEnv::Mode::kReadWrite, note, create,
+      dir_, LevelDBEnv::Mode::kReadWrite, note, create,
       [this](WrittenPoint point, ManifestPosition position) { OnDurable(point, position); }, sizes);
   FLOTILLA_RETURN_IF_ERROR(database_.status());
   const LevelDBEnv& env = *(*database_)->env;
@@ -163,6 +171,8 @@ absl::Status LevelDBEngine::Write(const WriteBatch& batch, LogIndex applied) {
   FLOTILLA_CHECK_GE(applied, applied_);
   FLOTILLA_RETURN_IF_ERROR(CheckSpace(batch.bytes()));
   FLOTILLA_RETURN_IF_ERROR(ReopenWhenManifestIsLarge());
+  // The batch may fit into memory although this fails again.
+  if (is_flush_owed_.exchange(false) && !Flush().ok()) is_flush_owed_ = true;
   FLOTILLA_ASSIGN_OR_RETURN(const std::shared_ptr<LevelDBDatabase> open, database());
   leveldb::WriteBatch rows = RowsOf(batch, applied);
   MutexLock writing(write_mu_);
@@ -173,12 +183,12 @@ absl::Status LevelDBEngine::Write(const WriteBatch& batch, LogIndex applied) {
 
 bool LevelDBEngine::WriteToMemory(const WriteBatch& batch, LogIndex applied) {
   FLOTILLA_CHECK_GE(applied, applied_);
-  if (batch.bytes() >= bytes_until_space_check_) return false;
+  if (batch.bytes() >= bytes_until_space_check_ || is_flush_owed_) return false;
   const absl::StatusOr<std::shared_ptr<LevelDBDatabase>> open = database();
   if (!open.ok() || !reclaim_mu_.TryLock()) return false;
   MemoryOnly memory_only;
   bool written = false;
-  if (!NeedsWriterThread(**open)) {
+  if (!NeedsWriterThread(**open, PrioritizeCompactions(**open))) {
     leveldb::WriteBatch rows = RowsOf(batch, applied);
     written = (*open)->db->Write({}, &rows).ok();
     if (written) RowsWritten(**open, applied, rows.ApproximateSize());
@@ -188,12 +198,12 @@ bool LevelDBEngine::WriteToMemory(const WriteBatch& batch, LogIndex applied) {
   return written;
 }
 
-bool LevelDBEngine::NeedsWriterThread(LevelDBDatabase& open) const {
+bool LevelDBEngine::NeedsWriterThread(LevelDBDatabase& open, int level0_files) const {
   const LevelDBDurability known = open.env->durability();
   if (known.flushing() && kGrowthMax * known.filling_bytes() > options_.write_buffer_bytes)
     return true;
   // The flush under way may add one more.
-  if (Level0Files(*open.db) + 1 >= kLevel0SlowdownFiles) return true;
+  if (level0_files + 1 >= kLevel0SlowdownFiles) return true;
   // The tables have changed: their size and that of the MANIFEST are due for a look.
   const uint64_t removals = open.env->removals();
   MutexLock lock(database_mu_);
@@ -214,19 +224,19 @@ absl::Status LevelDBEngine::Flush() {
   FLOTILLA_RETURN_IF_ERROR(ReserveSpaceToFlush(known));
   MutexLock writing(write_mu_);
   // Waiting for that compaction would hold up all writes behind this call.
-  is_flush_deferred_ = is_compacting_part_;
+  is_flush_deferred_ = open->env->memtable_held();
   return is_flush_deferred_ ? absl::OkStatus() : BeginFlush(*open);
 }
 
 absl::Status LevelDBEngine::BeginFlush(LevelDBDatabase& open) {
   absl::Status begun = WriteNow(open, nullptr);
-  if (!begun.ok()) opener_.world.compaction_room.Release(folder_);
+  if (!begun.ok()) opener_.world.compaction_room.Release(dir_);
   return begun;
 }
 
 absl::Status LevelDBEngine::WriteNow(LevelDBDatabase& open, leveldb::WriteBatch* rows) const {
   std::optional<LevelDBEnv::CompactionNeed> need;
-  if (const int files = Level0Files(*open.db); files >= kLevel0SlowdownFiles) {
+  if (const int files = PrioritizeCompactions(open); files >= kLevel0SlowdownFiles) {
     absl::Status space = CheckSpaceToCompact();
     if (space.ok()) {
       need.emplace(*open.env);
@@ -251,18 +261,18 @@ absl::Status LevelDBEngine::WriteNow(LevelDBDatabase& open, leveldb::WriteBatch*
 }
 
 absl::Status LevelDBEngine::CheckSpaceToCompact() const {
-  FLOTILLA_ASSIGN_OR_RETURN(const uint64_t free, opener_.world.disk.FreeBytes(folder_));
+  FLOTILLA_ASSIGN_OR_RETURN(const uint64_t free, opener_.world.disk.FreeBytes(dir_));
   const CompactionRoom::Job job{.kind = CompactionRoom::Kind::kCompaction, .free_bytes = free};
-  if (opener_.world.compaction_room.Admits(folder_, job)) return absl::OkStatus();
+  if (opener_.world.compaction_room.Admits(dir_, job)) return absl::OkStatus();
   return DiskIsFull(free, "too few for a compaction");
 }
 
 absl::Status LevelDBEngine::ReserveSpaceToFlush(const LevelDBDurability& known) {
-  FLOTILLA_ASSIGN_OR_RETURN(const uint64_t free, opener_.world.disk.FreeBytes(folder_));
+  FLOTILLA_ASSIGN_OR_RETURN(const uint64_t free, opener_.world.disk.FreeBytes(dir_));
   const uint64_t unflushed = known.written().bytes - known.durable().bytes;
   FLOTILLA_RETURN_IF_ERROR(CheckFlushFits(unflushed, free));
   if (unflushed == 0) return absl::OkStatus();
-  if (!opener_.world.compaction_room.Reserve(folder_, SpaceToFlush(unflushed),
+  if (!opener_.world.compaction_room.Reserve(dir_, SpaceToFlush(unflushed),
                                              free - options_.disk_bytes_for_others)) {
     return DiskIsFull(free, "which other flushes need");
   }
@@ -274,7 +284,7 @@ absl::Status LevelDBEngine::ReserveSpaceToFlush(const LevelDBDurability& known) 
 absl::Status LevelDBEngine::CheckFlushFits(uint64_t unflushed_bytes, uint64_t free_bytes) const {
   const CompactionRoom::Job job{.kind = CompactionRoom::Kind::kFlush, .free_bytes = free_bytes};
   if (free_bytes >= options_.disk_bytes_for_others + SpaceToFlush(unflushed_bytes) &&
-      opener_.world.compaction_room.Admits(folder_, job)) {
+      opener_.world.compaction_room.Admits(dir_, job)) {
     return absl::OkStatus();
   }
   return DiskIsFull(free_bytes, std::to_string(unflushed_bytes) + " to flush");
@@ -286,7 +296,7 @@ absl::Status LevelDBEngine::CheckSpace(size_t batch_bytes) {
     return absl::OkStatus();
   }
   bytes_until_space_check_ = 0;
-  FLOTILLA_ASSIGN_OR_RETURN(const uint64_t free, opener_.world.disk.FreeBytes(folder_));
+  FLOTILLA_ASSIGN_OR_RETURN(const uint64_t free, opener_.world.disk.FreeBytes(dir_));
   // A database that failed to reopen has nothing in memory.
   const absl::StatusOr<std::shared_ptr<LevelDBDatabase>> open = database();
   const LevelDBDurability known = open.ok() ? (*open)->env->durability() : LevelDBDurability();
@@ -322,7 +332,7 @@ DurablePoint LevelDBEngine::Durable() const {
 }
 
 void LevelDBEngine::OnDurable(const WrittenPoint& point, const ManifestPosition& position) {
-  if (point.batches >= reserved_for_batch_) opener_.world.compaction_room.Release(folder_);
+  if (point.batches >= reserved_for_batch_) opener_.world.compaction_room.Release(dir_);
   {
     MutexLock lock(durable_mu_);
     durable_ = {.index = point.index, .note = EncodeManifestPosition(position)};
@@ -341,10 +351,10 @@ void LevelDBEngine::TellDurable() {
   if (listener != nullptr) (*listener)(std::move(durable));
 }
 
-absl::StatusOr<std::string> LevelDBEngine::Checkpoint(const std::string& folder) {
+absl::StatusOr<std::string> LevelDBEngine::Checkpoint(const std::string& dir) {
   FLOTILLA_ASSIGN_OR_RETURN(const std::shared_ptr<LevelDBDatabase> open, database());
   FLOTILLA_ASSIGN_OR_RETURN(const ManifestPosition position,
-                            CopyLevelDB(opener_.world.disk, *open->env, folder_, folder));
+                            CopyLevelDB(opener_.world.disk, *open->env, dir_, dir));
   return EncodeManifestPosition(position);
 }
 
@@ -411,7 +421,7 @@ EngineStats LevelDBEngine::Stats() const {
   stats.memtable_bytes = known.written().bytes - known.durable().bytes;
   stats.bytes = TableBytes(**open) + stats.memtable_bytes;
   stats.level0_files = Level0Files(*(*open)->db);
-  (*open)->env->SetBehind(stats.level0_files >= kLevel0BehindFiles);
+  stats.is_behind = stats.level0_files >= kLevel0BehindFiles;
   const bool memtables_full =
       known.flushing() && known.filling_bytes() > options_.write_buffer_bytes * 3 / 4;
   stats.stalled = memtables_full || stats.level0_files >= kLevel0SlowdownFiles;

@@ -45,8 +45,8 @@ class LevelDBEngine : public Engine {
  public:
   static absl::StatusOr<std::unique_ptr<Engine>> Open(const LevelDBOptions& options,
                                                       const LevelDBOpener& opener,
-                                                      const std::string& folder,
-                                                      std::string_view note, bool create,
+                                                      const std::string& dir, std::string_view note,
+                                                      bool create,
                                                       TableSizes sizes = TableSizes::kChecked);
   ~LevelDBEngine() override;
 
@@ -61,15 +61,15 @@ class LevelDBEngine : public Engine {
   absl::Status Flush() override;
   void SetDurableListener(absl::AnyInvocable<void(DurablePoint)> listener) override;
   DurablePoint Durable() const override;
-  absl::StatusOr<std::string> Checkpoint(const std::string& folder) override;
+  absl::StatusOr<std::string> Checkpoint(const std::string& dir) override;
   absl::StatusOr<SpaceUse> MeasureSpace() const override;
   absl::StatusOr<SpaceUse> MeasurePart(const std::string& from) const override;
   std::optional<std::string> ReclaimSpace(const std::string& from) override;
   EngineStats Stats() const override;
 
  private:
-  LevelDBEngine(const LevelDBOptions& options, const LevelDBOpener& opener, std::string folder)
-      : options_(options), opener_(opener), folder_(std::move(folder)) {}
+  LevelDBEngine(const LevelDBOptions& options, const LevelDBOpener& opener, std::string dir)
+      : options_(options), opener_(opener), dir_(std::move(dir)) {}
 
   absl::Status OpenDatabase(std::string_view note, bool create,
                             TableSizes sizes = TableSizes::kChecked)
@@ -80,7 +80,7 @@ class LevelDBEngine : public Engine {
   leveldb::WriteBatch RowsOf(const WriteBatch& batch, LogIndex applied);
   void RowsWritten(LevelDBDatabase& open, LogIndex applied, size_t bytes);
   // Whether a write might wait for a compaction, or has upkeep to do.
-  bool NeedsWriterThread(LevelDBDatabase& open) const;
+  bool NeedsWriterThread(LevelDBDatabase& open, int level0_files) const;
   // kResourceExhausted when the disk is nearly full and memory as well. Asks the disk now and then
   // only.
   absl::Status CheckSpace(size_t batch_bytes);
@@ -116,7 +116,7 @@ class LevelDBEngine : public Engine {
 
   const LevelDBOptions options_;
   const LevelDBOpener& opener_;
-  const std::string folder_;
+  const std::string dir_;
 
   // Used only by the writer.
   bool rows_have_deletion_ = false;
@@ -130,8 +130,9 @@ class LevelDBEngine : public Engine {
   // Keeps the writer's batches and flushes apart from a Touch.
   Mutex write_mu_;
   // No flush can begin during CompactPart, which then begins the one that was requested.
-  bool is_compacting_part_ ABSL_GUARDED_BY(write_mu_) = false;
   bool is_flush_deferred_ ABSL_GUARDED_BY(write_mu_) = false;
+  // That flush could not begin. The owner still waits for it, so each write tries again.
+  std::atomic<bool> is_flush_owed_ = false;
   // The last batch for whose flush space is reserved.
   std::atomic<uint64_t> reserved_for_batch_ = 0;
   // The applied index at the last MeasureSpace.

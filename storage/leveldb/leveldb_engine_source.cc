@@ -3,6 +3,7 @@
 #include <cstdarg>
 #include <utility>
 
+#include "base/limit.h"
 #include "base/status_macros.h"
 #include "leveldb/env.h"
 #include "storage/leveldb/leveldb_reader.h"
@@ -10,9 +11,9 @@
 namespace flotilla::storage {
 namespace {
 
-constexpr int kBloomBitsPerKey = 10;
+FLOTILLA_LIMIT(int, kBloomBitsPerKey, 10, 1);
 
-// LevelDB would else open a file LOG in every folder.
+// LevelDB would else open a file LOG in every directory.
 class SilentLog : public leveldb::Logger {
  public:
   void Logv(const char*, std::va_list) override {}
@@ -55,22 +56,22 @@ LevelDBEngineSource::LevelDBEngineSource(const LevelDBOptions& options, Disk& di
 
 LevelDBEngineSource::~LevelDBEngineSource() = default;
 
-absl::StatusOr<std::unique_ptr<Engine>> LevelDBEngineSource::Open(const std::string& folder,
+absl::StatusOr<std::unique_ptr<Engine>> LevelDBEngineSource::Open(const std::string& dir,
                                                                   std::string_view note,
                                                                   bool create) {
-  return LevelDBEngine::Open(options_, opener_, folder, note, create);
+  return LevelDBEngine::Open(options_, opener_, dir, note, create);
 }
 
-absl::StatusOr<std::unique_ptr<Engine>> LevelDBEngineSource::OpenCopy(const std::string& folder,
+absl::StatusOr<std::unique_ptr<Engine>> LevelDBEngineSource::OpenCopy(const std::string& dir,
                                                                       std::string_view note) {
-  return LevelDBEngine::Open(options_, opener_, folder, note, /*create=*/false, TableSizes::kKnown);
+  return LevelDBEngine::Open(options_, opener_, dir, note, /*create=*/false, TableSizes::kKnown);
 }
 
 absl::StatusOr<std::unique_ptr<StateReader>> LevelDBEngineSource::OpenReadOnly(
-    const std::string& folder, std::string_view note) {
+    const std::string& dir, std::string_view note) {
   FLOTILLA_ASSIGN_OR_RETURN(
       std::shared_ptr<LevelDBDatabase> database,
-      opener_.Open(folder, LevelDBEnv::Mode::kReadOnly, note, /*create=*/false, nullptr));
+      opener_.Open(dir, LevelDBEnv::Mode::kReadOnly, note, /*create=*/false, nullptr));
   return std::make_unique<LevelDBView>(std::move(database));
 }
 

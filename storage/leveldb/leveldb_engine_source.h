@@ -27,11 +27,11 @@ class LevelDBEngineSource : public EngineSource {
                       std::function<void(const absl::Status&)> on_fatal);
   ~LevelDBEngineSource() override;
 
-  absl::StatusOr<std::unique_ptr<Engine>> Open(const std::string& folder, std::string_view note,
+  absl::StatusOr<std::unique_ptr<Engine>> Open(const std::string& dir, std::string_view note,
                                                bool create) override;
-  absl::StatusOr<std::unique_ptr<Engine>> OpenCopy(const std::string& folder,
+  absl::StatusOr<std::unique_ptr<Engine>> OpenCopy(const std::string& dir,
                                                    std::string_view note) override;
-  absl::StatusOr<std::unique_ptr<StateReader>> OpenReadOnly(const std::string& folder,
+  absl::StatusOr<std::unique_ptr<StateReader>> OpenReadOnly(const std::string& dir,
                                                             std::string_view note) override;
 
  private:

@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "base/check.h"
+#include "base/limit.h"
 #include "base/status_macros.h"
 #include "storage/leveldb/leveldb_engine.h"
 #include "storage/leveldb/leveldb_garbage.h"
@@ -13,9 +14,9 @@ namespace flotilla::storage {
 namespace {
 
 // With so many samples, the share of garbage errs by less than 0.045 (one standard deviation).
-constexpr uint64_t kGarbageSamples = 128;
+FLOTILLA_LIMIT(uint64_t, kGarbageSamples, 128, 24);
 // So many are enough to see that there is little, which is the rule.
-constexpr uint64_t kFewGarbageSamples = 24;
+FLOTILLA_LIMIT(uint64_t, kFewGarbageSamples, 24, 8);
 
 }  // namespace
 
@@ -23,14 +24,14 @@ absl::StatusOr<ManifestContents> LevelDBEngine::ReadTables(const LevelDBDatabase
   const ManifestPosition position = open.env->manifest();
   FLOTILLA_ASSIGN_OR_RETURN(
       const std::string manifest,
-      ReadWholeFile(opener_.world.disk, JoinPath(folder_, LevelDBManifestName(position.number))));
+      ReadWholeFile(opener_.world.disk, JoinPath(dir_, LevelDBManifestName(position.number))));
   return ReadManifest(manifest, position.synced_bytes);
 }
 
 // The part is written anew before it goes; the less space there is, the smaller it must be.
 uint64_t LevelDBEngine::PartBytes() const {
-  constexpr uint64_t kPartBytes = 16 << 20;
-  return std::min(kPartBytes, opener_.world.disk.FreeBytes(folder_).value_or(0) / 4);
+  FLOTILLA_LIMIT(uint64_t, kPartBytes, 16 << 20, 512);
+  return std::min(kPartBytes, opener_.world.disk.FreeBytes(dir_).value_or(0) / 4);
 }
 
 absl::StatusOr<SpaceUse> LevelDBEngine::MeasureSpace() const {
@@ -45,7 +46,7 @@ absl::StatusOr<SpaceUse> LevelDBEngine::MeasureSpace() const {
   const std::vector<uint64_t> tables = contents.TablesOfPart("", std::nullopt);
   SpaceUse use;
   for (const uint64_t table : tables) use.bytes += contents.tables.at(table).bytes;
-  GarbageSampler sampler(*open, opener_.world.files, folder_, contents);
+  GarbageSampler sampler(*open, opener_.world.files, dir_, contents);
   FLOTILLA_ASSIGN_OR_RETURN(use.garbage_bytes, sampler.Estimate(tables, kFewGarbageSamples));
   if (use.garbage_bytes < use.bytes / 10) return use;
   FLOTILLA_ASSIGN_OR_RETURN(use.garbage_bytes, sampler.Estimate(tables, kGarbageSamples));
@@ -59,7 +60,7 @@ absl::StatusOr<SpaceUse> LevelDBEngine::MeasurePart(const std::string& from) con
   SpaceUse use{.next = contents.EndOfPart(from, PartBytes())};
   const std::vector<uint64_t> tables = contents.TablesOfPart(from, use.next);
   for (const uint64_t table : tables) use.bytes += contents.tables.at(table).bytes;
-  GarbageSampler sampler(*open, opener_.world.files, folder_, contents);
+  GarbageSampler sampler(*open, opener_.world.files, dir_, contents);
   FLOTILLA_ASSIGN_OR_RETURN(use.garbage_bytes, sampler.Estimate(tables, kGarbageSamples));
   return use;
 }
@@ -70,7 +71,7 @@ std::optional<std::string> LevelDBEngine::ReclaimSpace(const std::string& from) 
   const absl::StatusOr<std::shared_ptr<LevelDBDatabase>> open = database();
   if (!open.ok()) return std::nullopt;
   if (!CheckSpaceToCompact().ok()) {
-    if (FlushNewDeletions(**open)) opener_.world.compaction_room.AllowEarlyTry(folder_);
+    if (FlushNewDeletions(**open)) opener_.world.compaction_room.AllowEarlyTry(dir_);
     return from;
   }
   const uint64_t part_bytes = PartBytes();
@@ -98,18 +99,15 @@ void LevelDBEngine::CompactPart(LevelDBDatabase& open, const std::string& from,
   const leveldb::Slice first = from;
   const leveldb::Slice last = end.has_value() ? leveldb::Slice(*end) : leveldb::Slice();
   {
-    MutexLock writing(write_mu_);
-    is_compacting_part_ = true;
-  }
-  {
+    // A Flush that has seen no hold must not meet one.
+    write_mu_.Lock();
     const LevelDBEnv::MemtableHold hold(*open.env);
+    write_mu_.Unlock();
     const LevelDBEnv::CompactionNeed need(*open.env);
     open.db->CompactRange(&first, end.has_value() ? &last : nullptr);
   }
   MutexLock writing(write_mu_);
-  is_compacting_part_ = false;
-  // As after a flush that fails in the background, the owner learns why when it asks again.
-  if (std::exchange(is_flush_deferred_, false)) BeginFlush(open).IgnoreError();
+  if (std::exchange(is_flush_deferred_, false) && !BeginFlush(open).ok()) is_flush_owed_ = true;
 }
 
 // LevelDB rewrites a table of the deepest level only to merge another into it. Such a table holds
@@ -120,7 +118,7 @@ absl::StatusOr<bool> LevelDBEngine::TouchTablesWithGarbage(LevelDBDatabase& open
   {
     const LevelDBEnv::RemovalPause pause(*open.env);
     FLOTILLA_ASSIGN_OR_RETURN(const ManifestContents contents, ReadTables(open));
-    GarbageSampler sampler(open, opener_.world.files, folder_, contents);
+    GarbageSampler sampler(open, opener_.world.files, dir_, contents);
     for (const uint64_t number : tables) {
       const auto table = contents.tables.find(number);
       if (table == contents.tables.end()) continue;

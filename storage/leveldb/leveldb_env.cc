@@ -26,10 +26,10 @@ class NoLogger : public leveldb::Logger {
 
 }  // namespace
 
-LevelDBEnv::LevelDBEnv(const LevelDBWorld& world, std::string folder, Mode mode, FolderState found,
+LevelDBEnv::LevelDBEnv(const LevelDBWorld& world, std::string dir, Mode mode, DirState found,
                        DurableListener listener)
     : world_(world),
-      folder_(std::move(folder)),
+      dir_(std::move(dir)),
       mode_(mode),
       found_manifest_{found.manifest_number, found.manifest_bytes},
       listener_(std::move(listener)),
@@ -103,7 +103,7 @@ leveldb::Status LevelDBEnv::WriteFailed(const std::string& path, const absl::Sta
   // A file that could not be opened more likely lacked a descriptor than space.
   job.written_bytes += bytes;
   if (absl::IsResourceExhausted(status) && bytes > 0) {
-    world_.compaction_room.RanOut(folder_, job, world_.disk.FreeBytes(folder_).value_or(0));
+    world_.compaction_room.RanOut(dir_, job, world_.disk.FreeBytes(dir_).value_or(0));
   }
   for (const std::string& table : useless) {
     // LevelDB holds them open, so a removal would free nothing. The next opening removes them.
@@ -121,7 +121,7 @@ void LevelDBEnv::Fatal(const absl::Status& status) {
     if (std::exchange(dead_, true)) return;
     failure_ = status;
   }
-  world_.on_fatal(Annotate(status, folder_));
+  world_.on_fatal(Annotate(status, dir_));
 }
 
 // --- Files that are read.
@@ -163,9 +163,8 @@ bool LevelDBEnv::FileExists(const std::string& path) {
   return !exists.ok() || *exists;
 }
 
-leveldb::Status LevelDBEnv::GetChildren(const std::string& folder,
-                                        std::vector<std::string>* result) {
-  absl::StatusOr<std::vector<std::string>> names = world_.disk.List(folder);
+leveldb::Status LevelDBEnv::GetChildren(const std::string& dir, std::vector<std::string>* result) {
+  absl::StatusOr<std::vector<std::string>> names = world_.disk.List(dir);
   *result = names.ok() ? std::move(*names) : std::vector<std::string>();
   // A flush is proven when LevelDB asks to remove a log, and it asks only for those in this list,
   // which it uses even after an error. Clean-up jobs like to remove empty files named *.log.
@@ -195,8 +194,8 @@ absl::Status LevelDBEnv::CreateFresh(const std::string& path, std::unique_ptr<Fi
   return absl::OkStatus();
 }
 
-// The entry in the folder is what LevelDB removes later; its contents are never needed, so neither
-// it nor its name is synced.
+// The entry in the directory is what LevelDB removes later; its contents are never needed, so
+// neither it nor its name is synced.
 absl::Status LevelDBEnv::CreateEmptyLog(const std::string& path, uint64_t number) {
   std::unique_ptr<File> file;
   FLOTILLA_RETURN_IF_ERROR(CreateFresh(path, &file));
@@ -217,7 +216,7 @@ leveldb::Status LevelDBEnv::NewWritableFile(const std::string& path,
   }
   if (name.kind == Kind::kLog) {
     if (MemoryOnly::active()) return MemoryOnly::Refuse();
-    if (IsMemtableHeld()) return leveldb::Status::IOError("no new memtable now", path);
+    if (RefusesMemtable()) return leveldb::Status::IOError("no new memtable now", path);
     const absl::Status created = CreateEmptyLog(path, name.number);
     if (created.ok()) *result = new LevelDBNullFile;
     return Remember(created);
@@ -261,7 +260,7 @@ absl::Status LevelDBEnv::Synced(const std::string& path, uint64_t bytes) {
     // The record ends the job, or names the table of a flush in the middle of a compaction.
     if (!unnamed_tables_.empty()) unnamed_tables_.pop_back();
   }
-  return is_new ? world_.disk.SyncDir(folder_) : absl::OkStatus();
+  return is_new ? world_.disk.SyncDir(dir_) : absl::OkStatus();
 }
 
 leveldb::Status LevelDBEnv::RenameFile(const std::string& from, const std::string& to) {
@@ -269,7 +268,7 @@ leveldb::Status LevelDBEnv::RenameFile(const std::string& from, const std::strin
   absl::Status status = CheckAlive();
   if (status.ok()) status = world_.disk.Rename(from, to);
   if (!status.ok()) return Remember(status);
-  status = world_.disk.SyncDir(folder_);
+  status = world_.disk.SyncDir(dir_);
   if (!status.ok()) Fatal(status);
   return ToLevelDB(status);
 }
@@ -329,7 +328,12 @@ void LevelDBEnv::EndRemovalPause() {
 
 // --- Memtables. LevelDB asks for a new log, and for nothing else, when it begins one.
 
-bool LevelDBEnv::IsMemtableHeld() {
+bool LevelDBEnv::memtable_held() const {
+  MutexLock lock(mu_);
+  return memtable_held_;
+}
+
+bool LevelDBEnv::RefusesMemtable() {
   MutexLock lock(mu_);
   memtable_refused_ = memtable_refused_ || memtable_held_;
   return memtable_held_;
@@ -353,13 +357,13 @@ LevelDBEnv::MemtableHold::~MemtableHold() {
   env_.memtable_released_.NotifyAll();
 }
 
-// --- Folders, which the engine itself creates and removes, and locks, which the node's data folder
-// has one for all.
+// --- Directories, which the engine itself creates and removes, and locks, which the node's data
+// directory has one for all.
 
 leveldb::Status LevelDBEnv::CreateDir(const std::string&) { return leveldb::Status::OK(); }
 
-leveldb::Status LevelDBEnv::RemoveDir(const std::string& folder) {
-  return leveldb::Status::NotSupported("RemoveDir", folder);
+leveldb::Status LevelDBEnv::RemoveDir(const std::string& dir) {
+  return leveldb::Status::NotSupported("RemoveDir", dir);
 }
 
 leveldb::Status LevelDBEnv::LockFile(const std::string&, leveldb::FileLock** lock) {
@@ -422,17 +426,17 @@ void LevelDBEnv::SetBehind(bool is_behind) {
 
 // Nothing may follow the job here: once it has ended, the database may be closed.
 void LevelDBEnv::RunOrPutOff(Task job, bool is_resumed) {
-  const uint64_t free = world_.disk.FreeBytes(folder_).value_or(UINT64_MAX);
+  const uint64_t free = world_.disk.FreeBytes(dir_).value_or(UINT64_MAX);
   {
     MutexLock lock(mu_);
     // LevelDB schedules no job after one that failed.
-    if (job_.written_bytes > 0) world_.compaction_room.Fitted(folder_, job_);
+    if (job_.written_bytes > 0) world_.compaction_room.Fitted(dir_, job_);
     unnamed_tables_.clear();
     const bool flushes = durability_.flushing();
     job_ = {.kind = flushes ? CompactionRoom::Kind::kFlush : CompactionRoom::Kind::kCompaction,
-            .is_awaited = flushes || is_resumed || compaction_needs_ > 0,
+            .is_awaited = flushes || is_resumed || is_closing_ || compaction_needs_ > 0,
             .free_bytes = free};
-    if (!job_.is_awaited && !world_.compaction_room.Admits(folder_, job_)) {
+    if (!job_.is_awaited && !world_.compaction_room.Admits(dir_, job_)) {
       put_off_job_ = std::move(job);
       return;
     }
@@ -443,7 +447,6 @@ void LevelDBEnv::RunOrPutOff(Task job, bool is_resumed) {
 void LevelDBEnv::Closing() {
   MutexLock lock(mu_);
   if (put_off_job_ != nullptr) write_failure_.Update(absl::CancelledError("the database closes"));
-  ++compaction_needs_;
   is_closing_ = true;
   ResumeJob();
 }

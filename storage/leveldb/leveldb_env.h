@@ -3,7 +3,7 @@
 //
 //   - its log goes nowhere, for the Raft log is the write-ahead log; see leveldb_durability.h;
 //   - a table and its name are synced before the MANIFEST names it, the MANIFEST and CURRENT and
-//     their names before anything relies on them (leveldb#195, #196: LevelDB syncs no folder);
+//     their names before anything relies on them (leveldb#195, #196: LevelDB syncs no directory);
 //   - a failed sync is reported once through on_fatal, and nothing is written any more;
 //   - after a failed write no table or MANIFEST is written any more, and the job's tables go at
 //   once;
@@ -63,15 +63,15 @@ struct LevelDBWorld {
 
 class LevelDBEnv final : public leveldb::Env {
  public:
-  // kReadOnly never changes the folder: what would be written is forgotten.
+  // kReadOnly never changes the directory: what would be written is forgotten.
   enum class Mode { kReadWrite, kReadOnly };
   // More has been proven durable; the MANIFEST is synced up to `position`.
   using DurableListener = std::function<void(WrittenPoint, ManifestPosition position)>;
 
-  LevelDBEnv(const LevelDBWorld& world, std::string folder, Mode mode, FolderState found,
+  LevelDBEnv(const LevelDBWorld& world, std::string dir, Mode mode, DirState found,
              DurableListener listener);
 
-  const std::string& path() const { return folder_; }
+  const std::string& path() const { return dir_; }
 
   // --- What the engine tells and asks.
 
@@ -118,6 +118,7 @@ class LevelDBEnv final : public leveldb::Env {
    private:
     LevelDBEnv& env_;
   };
+  bool memtable_held() const;
   // Call after a failed Write. If a MemtableHold caused the failure, waits for the hold to end and
   // returns true.
   bool AwaitMemtable();
@@ -145,10 +146,10 @@ class LevelDBEnv final : public leveldb::Env {
                                       leveldb::RandomAccessFile** result) override;
   leveldb::Status NewWritableFile(const std::string& path, leveldb::WritableFile** result) override;
   bool FileExists(const std::string& path) override;
-  leveldb::Status GetChildren(const std::string& folder, std::vector<std::string>* result) override;
+  leveldb::Status GetChildren(const std::string& dir, std::vector<std::string>* result) override;
   leveldb::Status RemoveFile(const std::string& path) override;
-  leveldb::Status CreateDir(const std::string& folder) override;
-  leveldb::Status RemoveDir(const std::string& folder) override;
+  leveldb::Status CreateDir(const std::string& dir) override;
+  leveldb::Status RemoveDir(const std::string& dir) override;
   leveldb::Status GetFileSize(const std::string& path, uint64_t* size) override;
   leveldb::Status RenameFile(const std::string& from, const std::string& to) override;
   leveldb::Status LockFile(const std::string& path, leveldb::FileLock** lock) override;
@@ -162,7 +163,7 @@ class LevelDBEnv final : public leveldb::Env {
 
  private:
   absl::Status CheckOpenedTable(const File& file, const std::string& path);
-  bool IsMemtableHeld();
+  bool RefusesMemtable();
   absl::Status CreateEmptyLog(const std::string& path, uint64_t number);
   absl::Status CreateFresh(const std::string& path, std::unique_ptr<File>* file);
   void LogRemoved(uint64_t number);
@@ -186,7 +187,7 @@ class LevelDBEnv final : public leveldb::Env {
   void ResumeJob() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
 
   const LevelDBWorld world_;
-  const std::string folder_;
+  const std::string dir_;
   const Mode mode_;
   // How much of the MANIFEST that was found LevelDB may see. Number 0 if there was none.
   const ManifestPosition found_manifest_;

@@ -4,6 +4,7 @@
 #include <cstring>
 
 #include "absl/status/statusor.h"
+#include "base/limit.h"
 #include "base/status_macros.h"
 #include "storage/leveldb/leveldb_status.h"
 #include "storage/leveldb/memory_only.h"
@@ -11,9 +12,9 @@
 namespace flotilla::storage {
 namespace {
 
-constexpr size_t kWriteBufferBytes = 64 << 10;
+FLOTILLA_LIMIT(size_t, kWriteBufferBytes, 64 << 10, 1);
 // Copying and checking a larger block takes longer than handing its get to another thread.
-constexpr size_t kCachedReadBytesMax = 64 << 10;
+FLOTILLA_LIMIT(size_t, kCachedReadBytesMax, 64 << 10, 64);
 
 template <typename AnyFile>
 leveldb::Status ReadInto(const AnyFile& file, uint64_t offset, size_t n, leveldb::Slice* result,

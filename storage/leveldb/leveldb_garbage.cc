@@ -10,6 +10,7 @@
 #include "base/coding.h"
 #include "base/disk.h"
 #include "base/status_macros.h"
+#include "storage/leveldb/leveldb_layouts.h"
 #include "storage/leveldb/leveldb_recovery.h"
 #include "storage/leveldb/leveldb_table_check.h"
 
@@ -17,7 +18,6 @@ namespace flotilla::storage {
 namespace {
 
 constexpr uint64_t kTableFooterBytes = 48;
-constexpr size_t kRowTrailerBytes = 8;
 // LevelDB ends a block with the row that takes it beyond 4 KiB. So this much of a longer block
 // holds all its keys, unless the last one is very long, and a large value need not be read.
 constexpr uint64_t kBlockStartBytes = 16 << 10;
@@ -53,7 +53,7 @@ uint64_t TakeRowKey(Decoder& in, std::string& key) {
   if (shared_bytes > key.size()) in.Fail();
   key.resize(std::min<uint64_t>(shared_bytes, key.size()));
   key.append(in.Raw(own_bytes));
-  if (key.size() < kRowTrailerBytes) in.Fail();
+  if (key.size() < kKeyTrailerBytes) in.Fail();
   return value_bytes;
 }
 
@@ -149,7 +149,7 @@ absl::StatusOr<std::vector<GarbageSampler::Row>> GarbageSampler::RowsOf(uint64_t
       if (!in.ok() || value_bytes > plain_bytes) in.Fail();
       if (!in.ok()) break;
       offset = all.size() - in.rest().size() + value_bytes;
-      const size_t key_bytes = key.size() - kRowTrailerBytes;
+      const size_t key_bytes = key.size() - kKeyTrailerBytes;
       rows.push_back({.key = key.substr(0, key_bytes),
                       .trailer = LoadFixed64(key.data() + key_bytes),
                       .value_bytes = value_bytes,
@@ -185,7 +185,7 @@ absl::StatusOr<const std::vector<GarbageSampler::Block>*> GarbageSampler::Blocks
     if (!in.ok() || !place.ok() || !follows || offset > size || bytes > size - offset) {
       return MalformedTable();
     }
-    blocks.push_back({key.substr(0, key.size() - kRowTrailerBytes), offset, bytes});
+    blocks.push_back({key.substr(0, key.size() - kKeyTrailerBytes), offset, bytes});
   }
   if (blocks.empty()) return MalformedTable();
   return &(blocks_[table] = std::move(blocks));
@@ -197,7 +197,7 @@ absl::StatusOr<std::string> GarbageSampler::Read(uint64_t table, uint64_t offset
   const uint64_t size = contents_.tables.at(table).bytes;
   if (offset > size || bytes > size - offset) return MalformedTable();
   FLOTILLA_ASSIGN_OR_RETURN(const std::unique_ptr<SometimesOpenFile> file,
-                            files_.Open(JoinPath(folder_, LevelDBTableName(table))));
+                            files_.Open(JoinPath(dir_, LevelDBTableName(table))));
   FLOTILLA_ASSIGN_OR_RETURN(std::string read, file->Read(offset, bytes));
   if (read.size() < bytes) return MalformedTable();
   return read;

@@ -23,11 +23,11 @@ namespace flotilla::storage {
 class GarbageSampler {
  public:
   // All outlive this, and so must the tables of `contents` (LevelDBEnv::RemovalPause).
-  GarbageSampler(LevelDBDatabase& database, OpenFiles& files, const std::string& folder,
+  GarbageSampler(LevelDBDatabase& database, OpenFiles& files, const std::string& dir,
                  const ManifestContents& contents)
       : database_(database),
         files_(files),
-        folder_(folder),
+        dir_(dir),
         contents_(contents),
         random_(contents.valid_bytes) {}
 
@@ -57,7 +57,7 @@ class GarbageSampler {
 
   LevelDBDatabase& database_;
   OpenFiles& files_;
-  const std::string& folder_;
+  const std::string& dir_;
   const ManifestContents& contents_;
   Random random_;
   std::map<uint64_t, std::vector<Block>> blocks_;  // by table

@@ -7,13 +7,13 @@
 #include "base/crc32c.h"
 #include "base/status_macros.h"
 #include "storage/format_kinds.h"
+#include "storage/leveldb/leveldb_layouts.h"
 
 namespace flotilla::storage {
 namespace {
 
 constexpr size_t kBlockSize = 32768;
 constexpr size_t kHeaderSize = 7;  // masked CRC32C, length, type
-constexpr size_t kKeyTrailerBytes = 8;
 
 enum FragmentType : uint8_t { kFull = 1, kFirst = 2, kMiddle = 3, kLast = 4 };
 

@@ -37,6 +37,8 @@ uint32_t ExtendLevelDBCrc(uint32_t crc, const char* data, size_t size) {
   return ExtendCrc32c(crc, {data, size});
 }
 
+void RestartSeekSampling() { gets_on_this_thread = 0; }
+
 // Returns whether a compaction is due.
 bool SampleSeek(void* version, const void* stats) {
   return ++gets_on_this_thread % kGetsPerCountedSeek == 0 && CountSeek(version, stats);

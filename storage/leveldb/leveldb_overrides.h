@@ -18,6 +18,8 @@ namespace flotilla::storage {
 
 // An unsuccessful lookup takes about a microsecond. Compacting 16 KiB takes several hundred.
 inline constexpr uint32_t kGetsPerCountedSeek = 512;
+// Makes this thread's sample independent of its earlier lookups, so that a simulation replays.
+void RestartSeekSampling();
 
 // The bytes that LevelDB has checksummed with base/crc32c.h on this thread. Without the redirection
 // LevelDB would only be slower, so a test watches this.

@@ -1,11 +1,11 @@
 #include "storage/leveldb/leveldb_reader.h"
 
-#include <cstring>
 #include <utility>
 
 #include "base/status_macros.h"
 #include "storage/empty_row_iterator.h"
 #include "storage/leveldb/leveldb_checkpoint.h"
+#include "storage/leveldb/leveldb_layouts.h"
 #include "storage/leveldb/leveldb_status.h"
 #include "storage/leveldb/memory_only.h"
 
@@ -106,15 +106,11 @@ absl::StatusOr<std::optional<std::string>> LevelDBView::Get(std::string_view key
 
 // The tables keep every row that an open snapshot sees. A copy that takes the snapshot's sequence
 // number for its newest one therefore shows those rows.
-absl::StatusOr<std::string> LevelDBView::SaveTo(Disk& disk, const std::string& folder) const {
-  // LevelDB does not publish the number. In its db/snapshot.h, it follows two list pointers.
-  constexpr size_t kSequenceOffset = sizeof(leveldb::Snapshot) + 2 * sizeof(void*);
-  uint64_t sequence = 0;
-  std::memcpy(&sequence, reinterpret_cast<const char*>(snapshot_) + kSequenceOffset,
-              sizeof(sequence));
+absl::StatusOr<std::string> LevelDBView::SaveTo(Disk& disk, const std::string& dir) const {
+  const uint64_t sequence = reinterpret_cast<const LevelDBSnapshotLayout*>(snapshot_)->sequence;
   LevelDBEnv& env = *database_->env;
   FLOTILLA_ASSIGN_OR_RETURN(const ManifestPosition position,
-                            CopyLevelDB(disk, env, env.path(), folder, sequence));
+                            CopyLevelDB(disk, env, env.path(), dir, sequence));
   return EncodeManifestPosition(position);
 }
 

@@ -27,14 +27,14 @@ std::string Numbered(const char* format, uint64_t number) {
 
 // Without CURRENT there is no database; what else lies there must be what an interrupted creation
 // leaves: its first MANIFEST and temporary file, never a table.
-absl::Status CheckNeverExisted(Disk& disk, const std::string& folder, std::string_view note) {
-  if (!note.empty()) return absl::DataLossError(folder + ": the database is gone");
-  FLOTILLA_ASSIGN_OR_RETURN(const bool folder_exists, disk.Exists(folder));
-  if (!folder_exists) return absl::OkStatus();
-  FLOTILLA_ASSIGN_OR_RETURN(const std::vector<std::string> names, disk.List(folder));
+absl::Status CheckNeverExisted(Disk& disk, const std::string& dir, std::string_view note) {
+  if (!note.empty()) return absl::DataLossError(dir + ": the database is gone");
+  FLOTILLA_ASSIGN_OR_RETURN(const bool dir_exists, disk.Exists(dir));
+  if (!dir_exists) return absl::OkStatus();
+  FLOTILLA_ASSIGN_OR_RETURN(const std::vector<std::string> names, disk.List(dir));
   for (const std::string& name : names) {
     if (LevelDBFileName::Parse(name).kind == LevelDBFileName::Kind::kTable) {
-      return absl::DataLossError(folder + ": tables without CURRENT");
+      return absl::DataLossError(dir + ": tables without CURRENT");
     }
   }
   return absl::OkStatus();
@@ -63,18 +63,18 @@ absl::Status CheckTable(Disk& disk, const std::string& path, const TableIdentity
   return CheckSameTable(found, expected, path);
 }
 
-absl::StatusOr<FolderState> InspectExisting(Disk& disk, const std::string& folder,
-                                            const ManifestPosition& position, TableSizes sizes) {
-  FolderState state{.exists = true};
-  FLOTILLA_ASSIGN_OR_RETURN(state.manifest_number, ReadCurrent(disk, JoinPath(folder, "CURRENT")));
+absl::StatusOr<DirState> InspectExisting(Disk& disk, const std::string& dir,
+                                         const ManifestPosition& position, TableSizes sizes) {
+  DirState state{.exists = true};
+  FLOTILLA_ASSIGN_OR_RETURN(state.manifest_number, ReadCurrent(disk, JoinPath(dir, "CURRENT")));
   if (state.manifest_number < position.number) {
-    return absl::DataLossError(folder + ": CURRENT went back to an older MANIFEST");
+    return absl::DataLossError(dir + ": CURRENT went back to an older MANIFEST");
   }
   // Every open starts a new MANIFEST and syncs its first records before CURRENT names it; LevelDB
   // refuses one without them. So of a newer MANIFEST than the note's nothing more is known.
   const uint64_t synced =
       state.manifest_number == position.number ? position.synced_bytes : uint64_t{0};
-  const std::string path = JoinPath(folder, LevelDBManifestName(state.manifest_number));
+  const std::string path = JoinPath(dir, LevelDBManifestName(state.manifest_number));
   FLOTILLA_ASSIGN_OR_RETURN(const std::string manifest, ReadWholeFile(disk, path));
   absl::StatusOr<ManifestContents> contents = ReadManifest(manifest, synced);
   if (!contents.ok()) return Annotate(contents.status(), path);
@@ -84,7 +84,7 @@ absl::StatusOr<FolderState> InspectExisting(Disk& disk, const std::string& folde
   }
   if (sizes == TableSizes::kKnown) return state;
   for (const auto& [number, table] : state.tables) {
-    FLOTILLA_RETURN_IF_ERROR(CheckTable(disk, JoinPath(folder, LevelDBTableName(number)), table));
+    FLOTILLA_RETURN_IF_ERROR(CheckTable(disk, JoinPath(dir, LevelDBTableName(number)), table));
   }
   return state;
 }
@@ -111,15 +111,15 @@ std::string LevelDBManifestName(uint64_t number) { return Numbered("MANIFEST-%06
 std::string LevelDBLogName(uint64_t number) { return Numbered("%06llu.log", number); }
 std::string LevelDBTableName(uint64_t number) { return Numbered("%06llu.ldb", number); }
 
-absl::StatusOr<FolderState> InspectLevelDBFolder(Disk& disk, const std::string& folder,
-                                                 std::string_view note, TableSizes sizes) {
+absl::StatusOr<DirState> InspectLevelDBDir(Disk& disk, const std::string& dir,
+                                           std::string_view note, TableSizes sizes) {
   FLOTILLA_ASSIGN_OR_RETURN(const ManifestPosition position, DecodeManifestPosition(note));
-  FLOTILLA_ASSIGN_OR_RETURN(const bool exists, disk.Exists(JoinPath(folder, "CURRENT")));
+  FLOTILLA_ASSIGN_OR_RETURN(const bool exists, disk.Exists(JoinPath(dir, "CURRENT")));
   if (!exists) {
-    FLOTILLA_RETURN_IF_ERROR(CheckNeverExisted(disk, folder, note));
-    return FolderState{};
+    FLOTILLA_RETURN_IF_ERROR(CheckNeverExisted(disk, dir, note));
+    return DirState{};
   }
-  absl::StatusOr<FolderState> state = InspectExisting(disk, folder, position, sizes);
+  absl::StatusOr<DirState> state = InspectExisting(disk, dir, position, sizes);
   if (!state.ok()) return MissingIsDataLoss(state.status());
   return state;
 }

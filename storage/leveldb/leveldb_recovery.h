@@ -1,4 +1,4 @@
-// Looks at a LevelDB folder before LevelDB does, and decides what a crash explains and what is
+// Looks at a LevelDB directory before LevelDB does, and decides what a crash explains and what is
 // damage. LevelDB itself would take a cut MANIFEST for its end, and find a short table only when it
 // reads it.
 #ifndef FLOTILLA_STORAGE_LEVELDB_LEVELDB_RECOVERY_H_
@@ -17,7 +17,7 @@
 
 namespace flotilla::storage {
 
-// What LevelDB puts into its folder.
+// What LevelDB puts into its directory.
 struct LevelDBFileName {
   enum class Kind { kLog, kTable, kManifest, kTemporary, kOther };
   Kind kind = Kind::kOther;
@@ -30,7 +30,7 @@ std::string LevelDBManifestName(uint64_t number);
 std::string LevelDBLogName(uint64_t number);
 std::string LevelDBTableName(uint64_t number);
 
-struct FolderState {
+struct DirState {
   // CURRENT exists, so there is a database.
   bool exists = false;
   // The MANIFEST that CURRENT names, and how many of its bytes LevelDB may see.
@@ -44,11 +44,11 @@ struct FolderState {
 enum class TableSizes { kChecked, kKnown };
 
 // `note` is what the last compaction of the Raft log remembered (DurablePoint::note), empty when
-// none. kDataLoss when the folder lacks anything that was synced: a file, a table's full size, a
-// record of the MANIFEST. A folder whose creation was interrupted does not exist.
-absl::StatusOr<FolderState> InspectLevelDBFolder(Disk& disk, const std::string& folder,
-                                                 std::string_view note,
-                                                 TableSizes sizes = TableSizes::kChecked);
+// none. kDataLoss when the directory lacks anything that was synced: a file, a table's full size, a
+// record of the MANIFEST. A directory whose creation was interrupted does not exist.
+absl::StatusOr<DirState> InspectLevelDBDir(Disk& disk, const std::string& dir,
+                                           std::string_view note,
+                                           TableSizes sizes = TableSizes::kChecked);
 
 }  // namespace flotilla::storage
 

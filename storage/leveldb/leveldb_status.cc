@@ -23,7 +23,7 @@ absl::Status FromLevelDB(const leveldb::Status& status) {
   if (status.ok()) return absl::OkStatus();
   const std::string message = status.ToString();
   if (status.IsCorruption() || status.IsNotFound()) return absl::DataLossError(message);
-  // A comparator or a format that this build does not know, or a folder without a database.
+  // A comparator or a format that this build does not know, or a directory without a database.
   if (status.IsInvalidArgument() || status.IsNotSupportedError()) {
     return absl::DataLossError(message);
   }

@@ -10,40 +10,14 @@
 //
 // Here the tombstone stays until a compaction has both tables. That also protects the tables that
 // earlier releases have written, and no compaction grows, which matters on a full disk.
-#include <cstdint>
-#include <set>
 #include <string>
 #include <vector>
 
 #include "base/check.h"
 #include "leveldb/slice.h"
+#include "storage/leveldb/leveldb_layouts.h"
 
 namespace flotilla::storage {
-
-// The layouts of private classes of LevelDB, whose version cmake/FlotillaDependencies.cmake checks.
-struct LevelDBTableLayout {  // FileMetaData
-  int counters[2];
-  uint64_t number_and_size[2];
-  // Each is a key, followed by eight bytes with its sequence number and kind.
-  std::string first_row;
-  std::string last_row;
-};
-struct LevelDBEditLayout {  // VersionEdit; only its size matters
-  std::string comparator;
-  uint64_t numbers[4];
-  bool flags[5];
-  std::vector<char> pointers;
-  std::set<char> removed;
-  std::vector<char> added;
-};
-struct LevelDBCompactionLayout {  // the start of Compaction
-  int level;
-  uint64_t table_bytes;
-  void* version;
-  LevelDBEditLayout edit;
-  std::vector<LevelDBTableLayout*> upper_inputs;
-  std::vector<LevelDBTableLayout*> lower_inputs;
-};
 
 using TombstoneRule = bool(LevelDBCompactionLayout* compaction, const leveldb::Slice& key);
 TombstoneRule MayDropTombstone asm(
@@ -62,7 +36,7 @@ bool ContinuesAfterInputs(const LevelDBCompactionLayout& compaction, const level
   if (compaction.lower_inputs.empty()) return false;
   const LevelDBTableLayout* const last = compaction.lower_inputs.back();
   const std::string& row = last->last_row;
-  if (key != leveldb::Slice(row.data(), row.size() - sizeof(uint64_t))) return false;
+  if (key != leveldb::Slice(row.data(), row.size() - kKeyTrailerBytes)) return false;
   std::vector<LevelDBTableLayout*> with_key;
   FindTablesWithKeys(compaction.version, compaction.level + 1, &row, &row, &with_key);
   FLOTILLA_CHECK(!with_key.empty());

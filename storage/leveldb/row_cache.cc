@@ -1,13 +1,14 @@
 #include "storage/leveldb/row_cache.h"
 
 #include "base/coding.h"
+#include "base/limit.h"
 
 namespace flotilla::storage {
 
 namespace {
 
 // A larger row fills a block, which this cache or the page cache holds already.
-constexpr size_t kRowBytesMax = 2 << 10;
+FLOTILLA_LIMIT(size_t, kRowBytesMax, 2 << 10, 16);
 constexpr size_t kOverheadBytes = 128;
 
 void DeleteRow(const leveldb::Slice&, void* row) { delete static_cast<std::string*>(row); }

@@ -5,26 +5,27 @@
 
 #include "base/check.h"
 #include "base/crc32c.h"
+#include "base/limit.h"
 #include "base/status_macros.h"
-#include "storage/durable_folder.h"
+#include "storage/durable_dir.h"
 
 namespace flotilla::storage {
 namespace {
 
 // The read size for data that is read only to compute a checksum.
-constexpr uint64_t kCatchUpBytes = 1 << 20;
+FLOTILLA_LIMIT(uint64_t, kCatchUpBytes, 1 << 20, 64);
 
 }  // namespace
 
 // --- Reading.
 
-SnapshotReader::SnapshotReader(Disk& disk, std::string folder, const SnapshotManifest& manifest)
-    : disk_(disk), folder_(std::move(folder)), cursor_(manifest.files) {}
+SnapshotReader::SnapshotReader(Disk& disk, std::string dir, const SnapshotManifest& manifest)
+    : disk_(disk), dir_(std::move(dir)), cursor_(manifest.files) {}
 
 absl::StatusOr<std::string> SnapshotReader::Take(uint64_t size) {
   if (open_file_ == nullptr) {
-    FLOTILLA_ASSIGN_OR_RETURN(
-        open_file_, disk_.Open(JoinPath(folder_, cursor_.file().name), OpenMode::kReadOnly));
+    FLOTILLA_ASSIGN_OR_RETURN(open_file_,
+                              disk_.Open(JoinPath(dir_, cursor_.file().name), OpenMode::kReadOnly));
   }
   FLOTILLA_ASSIGN_OR_RETURN(std::string data, open_file_->Read(cursor_.offset_in_file(), size));
   if (data.size() < size) {
@@ -64,25 +65,25 @@ absl::StatusOr<SnapshotChunk> SnapshotReader::Read(uint64_t offset, size_t max_b
 
 // --- Writing.
 
-SnapshotWriter::SnapshotWriter(Disk& disk, std::string folder, const SnapshotManifest& manifest)
-    : disk_(disk), folder_(std::move(folder)), cursor_(manifest.files) {}
+SnapshotWriter::SnapshotWriter(Disk& disk, std::string dir, const SnapshotManifest& manifest)
+    : disk_(disk), dir_(std::move(dir)), cursor_(manifest.files) {}
 
 absl::Status SnapshotWriter::Start() {
-  state_ = CreateFolder();
+  state_ = CreateDir();
   return state_;
 }
 
-absl::Status SnapshotWriter::CreateFolder() {
-  FLOTILLA_RETURN_IF_ERROR(disk_.RemoveTree(folder_));
-  FLOTILLA_RETURN_IF_ERROR(disk_.CreateFolder(folder_));
+absl::Status SnapshotWriter::CreateDir() {
+  FLOTILLA_RETURN_IF_ERROR(disk_.RemoveTree(dir_));
+  FLOTILLA_RETURN_IF_ERROR(disk_.CreateDir(dir_));
   return AdvanceFiles();
 }
 
 absl::Status SnapshotWriter::AdvanceFiles() {
   while (!cursor_.AtEnd()) {
     if (open_file_ == nullptr) {
-      FLOTILLA_ASSIGN_OR_RETURN(
-          open_file_, disk_.Open(JoinPath(folder_, cursor_.file().name), OpenMode::kCreate));
+      FLOTILLA_ASSIGN_OR_RETURN(open_file_,
+                                disk_.Open(JoinPath(dir_, cursor_.file().name), OpenMode::kCreate));
     }
     if (cursor_.left_in_file() > 0) return absl::OkStatus();
     FLOTILLA_RETURN_IF_ERROR(cursor_.FinishFile());
@@ -122,7 +123,7 @@ absl::Status SnapshotWriter::Write(const SnapshotChunk& chunk) {
 absl::Status SnapshotWriter::Finish() {
   FLOTILLA_RETURN_IF_ERROR(state_);
   if (!cursor_.AtEnd()) return absl::FailedPreconditionError("the snapshot is not complete");
-  return SyncFolderAndParents(disk_, folder_);
+  return SyncDirAndParents(disk_, dir_);
 }
 
 }  // namespace flotilla::storage

@@ -1,7 +1,7 @@
-// A snapshot as it travels: the files of a checkpoint folder, in chunks with checksums, behind a
+// A snapshot as it travels: the files of a checkpoint directory, in chunks with checksums, behind a
 // manifest that names them. Blocking; on a Sequence of kind kBulk.
 //
-// An error, kOutOfRange apart, ends the transfer: a received folder is then garbage, and neither
+// An error, kOutOfRange apart, ends the transfer: a received directory is then garbage, and neither
 // repaired nor synced again.
 #ifndef FLOTILLA_STORAGE_SNAPSHOT_SNAPSHOT_FILES_H_
 #define FLOTILLA_STORAGE_SNAPSHOT_SNAPSHOT_FILES_H_
@@ -25,7 +25,7 @@ namespace flotilla::storage {
 struct SnapshotManifest {
   ShardId group;
   raft::SnapshotMeta meta;
-  std::string engine_note;          // what EngineSource::Open needs for the received folder
+  std::string engine_note;          // what EngineSource::Open needs for the received directory
   std::vector<SnapshotFile> files;  // names ascend
 
   uint64_t TotalBytes() const;
@@ -33,15 +33,16 @@ struct SnapshotManifest {
   friend bool operator==(const SnapshotManifest&, const SnapshotManifest&) = default;
 };
 std::string EncodeSnapshotManifest(const SnapshotManifest& manifest);
-// kDataLoss when malformed, as by a name that leads out of its folder; kUnimplemented when newer.
+// kDataLoss when malformed, as by a name that leads out of its directory; kUnimplemented when
+// newer.
 absl::StatusOr<SnapshotManifest> DecodeSnapshotManifest(std::string_view bytes);
 
-// Lists and checksums a checkpoint folder, file by file: for a large one that takes long, and other
-// work wants to get in between.
+// Lists and checksums a checkpoint directory, file by file: for a large one that takes long, and
+// other work wants to get in between.
 class SnapshotDescriber {
  public:
   // The note is that of Engine::Checkpoint.
-  SnapshotDescriber(Disk& disk, std::string folder, ShardId group, const raft::SnapshotMeta& meta,
+  SnapshotDescriber(Disk& disk, std::string dir, ShardId group, const raft::SnapshotMeta& meta,
                     std::string engine_note);
   // Reads the next file; false when there is none left, and the manifest is whole.
   absl::StatusOr<bool> DescribeNext();
@@ -49,7 +50,7 @@ class SnapshotDescriber {
 
  private:
   Disk& disk_;
-  const std::string folder_;
+  const std::string dir_;
   std::optional<std::vector<std::string>> names_;  // listed by the first call
   SnapshotManifest manifest_;
 };
@@ -63,7 +64,7 @@ struct SnapshotChunk {
 
 class SnapshotReader {
  public:
-  SnapshotReader(Disk& disk, std::string folder, const SnapshotManifest& manifest);
+  SnapshotReader(Disk& disk, std::string dir, const SnapshotManifest& manifest);
   // At most `max_bytes` (at least 1) at `offset`, all of one file; empty data at the end. Checks
   // each file's checksum when its last byte is read: kDataLoss when the disk changed underneath.
   // Reading on is cheap; an offset elsewhere in a file reads that file from its start.
@@ -75,34 +76,34 @@ class SnapshotReader {
   absl::StatusOr<std::string> Take(uint64_t size);
 
   Disk& disk_;
-  const std::string folder_;
+  const std::string dir_;
   SnapshotCursor cursor_;
   std::unique_ptr<File> open_file_;  // the cursor's, once it was read from
 };
 
-// Builds a folder from chunks, which it accepts only in order: what it has of a repeated chunk is
-// ignored, a gap is kOutOfRange. Each file is checked and synced when it is whole.
+// Builds a directory from chunks, which it accepts only in order: what it has of a repeated chunk
+// is ignored, a gap is kOutOfRange. Each file is checked and synced when it is whole.
 class SnapshotWriter {
  public:
-  SnapshotWriter(Disk& disk, std::string folder, const SnapshotManifest& manifest);
-  // Creates the folder, empty: what an earlier attempt left is removed.
+  SnapshotWriter(Disk& disk, std::string dir, const SnapshotManifest& manifest);
+  // Creates the directory, empty: what an earlier attempt left is removed.
   absl::Status Start();
   // kDataLoss when a checksum differs, of the chunk or of a file that it completes. Once a file
   // could not be created, written or completed, every further call returns the same error.
   absl::Status Write(const SnapshotChunk& chunk);
-  // Makes the folder and its name durable; until then it is garbage that a restart deletes.
+  // Makes the directory and its name durable; until then it is garbage that a restart deletes.
   // kFailedPrecondition when bytes are missing.
   absl::Status Finish();
   uint64_t written() const { return written_; }
 
  private:
-  absl::Status CreateFolder();
+  absl::Status CreateDir();
   // Creates, completes and leaves files as far as the bytes so far allow.
   absl::Status AdvanceFiles();
   absl::Status WriteToFile(std::string_view data);
 
   Disk& disk_;
-  const std::string folder_;
+  const std::string dir_;
   SnapshotCursor cursor_;
   // The error that made the files unusable. It is kept for calls queued behind the failed one.
   absl::Status state_ = absl::FailedPreconditionError("the snapshot's folder was not created");

@@ -1,8 +1,11 @@
 #include <limits>
+#include <optional>
 #include <utility>
 
 #include "base/coding.h"
 #include "base/crc32c.h"
+#include "base/field_codec.h"
+#include "base/limit.h"
 #include "base/status_macros.h"
 #include "raft/message_codec.h"
 #include "storage/format_kinds.h"
@@ -12,13 +15,23 @@
 namespace flotilla::storage {
 namespace {
 
-constexpr size_t kReadBytes = 1 << 20;
+FLOTILLA_LIMIT(size_t, kReadBytes, 1 << 20, 256);
+
+constexpr RecordFormat kManifestFormat{kSnapshotManifestKind, 1, "snapshot manifest"};
+
+void ManifestFields(auto& manifest, auto& encoded_meta, auto& codec) {
+  codec(manifest.group, encoded_meta, manifest.engine_note);
+  codec.List(manifest.files, [&codec](auto& file) {
+    codec(file.name, file.size);
+    codec.Fixed32(file.crc32c);
+  });
+}
 
 absl::Status Malformed(std::string_view why) {
   return absl::DataLossError("snapshot manifest: " + std::string(why));
 }
 
-// A manifest comes from another machine: its names must stay inside the folder.
+// A manifest comes from another machine: its names must stay inside the directory.
 bool IsPlainName(std::string_view name) {
   return !name.empty() && name != "." && name != ".." && name.find('/') == std::string_view::npos &&
          name.find('\0') == std::string_view::npos;
@@ -37,14 +50,13 @@ absl::Status CheckFiles(const std::vector<SnapshotFile>& files) {
   return absl::OkStatus();
 }
 
-absl::StatusOr<SnapshotFile> Describe(Disk& disk, const std::string& folder,
-                                      const std::string& name) {
+absl::StatusOr<SnapshotFile> Describe(Disk& disk, const std::string& dir, const std::string& name) {
   // The checksum of a file covers its bytes as they are now, which the disk may have changed.
   if (IsLevelDBTable(name)) {
-    FLOTILLA_RETURN_IF_ERROR(CheckLevelDBTable(disk, JoinPath(folder, name)));
+    FLOTILLA_RETURN_IF_ERROR(CheckLevelDBTable(disk, JoinPath(dir, name)));
   }
   FLOTILLA_ASSIGN_OR_RETURN(const std::unique_ptr<File> file,
-                            disk.Open(JoinPath(folder, name), OpenMode::kReadOnly));
+                            disk.Open(JoinPath(dir, name), OpenMode::kReadOnly));
   SnapshotFile described{.name = name, .size = 0, .crc32c = Crc32c("")};
   while (true) {
     FLOTILLA_ASSIGN_OR_RETURN(const std::string data, file->Read(described.size, kReadBytes));
@@ -63,19 +75,9 @@ uint64_t SnapshotManifest::TotalBytes() const {
 }
 
 std::string EncodeSnapshotManifest(const SnapshotManifest& manifest) {
-  std::string out;
-  PutFormatHeader(out, kSnapshotManifestKind, 1);
-  PutVarint(out, manifest.group.value());
-  PutString(out, raft::EncodeSnapshotMeta(manifest.meta));
-  PutString(out, manifest.engine_note);
-  PutVarint(out, manifest.files.size());
-  for (const SnapshotFile& file : manifest.files) {
-    PutString(out, file.name);
-    PutVarint(out, file.size);
-    PutFixed32(out, file.crc32c);
-  }
-  PutFixed32(out, Crc32c(out));
-  return out;
+  const std::string meta = raft::EncodeSnapshotMeta(manifest.meta);
+  return WithCrc32c(
+      kManifestFormat.Write(1, [&](FieldWriter& codec) { ManifestFields(manifest, meta, codec); }));
 }
 
 absl::StatusOr<SnapshotManifest> DecodeSnapshotManifest(std::string_view bytes) {
@@ -83,40 +85,30 @@ absl::StatusOr<SnapshotManifest> DecodeSnapshotManifest(std::string_view bytes) 
   // A newer version may end in something else than a checksum: ask for the version first.
   FLOTILLA_RETURN_IF_ERROR(ReadFormatHeader(in, kSnapshotManifestKind, 1, "snapshot manifest"));
   if (in.rest().size() < sizeof(uint32_t)) return Malformed("cut short");
-  const std::string_view body = bytes.substr(0, bytes.size() - sizeof(uint32_t));
-  if (LoadFixed32(body.data() + body.size()) != Crc32c(body)) return Malformed("wrong checksum");
-
-  in = Decoder(in.rest().substr(0, in.rest().size() - sizeof(uint32_t)));
+  const std::optional<std::string_view> body = WithoutCrc32c(bytes);
+  if (!body.has_value()) return Malformed("wrong checksum");
   SnapshotManifest manifest;
-  manifest.group = ShardId(in.Varint());
-  const std::string_view meta = in.String();
-  manifest.engine_note = std::string(in.String());
-  for (uint64_t count = in.Varint(); count > 0 && in.ok(); --count) {
-    SnapshotFile file;
-    file.name = std::string(in.String());
-    file.size = in.Varint();
-    file.crc32c = in.Fixed32();
-    manifest.files.push_back(std::move(file));
-  }
-  FLOTILLA_RETURN_IF_ERROR(in.Finish("snapshot manifest"));
+  std::string meta;
+  FLOTILLA_RETURN_IF_ERROR(kManifestFormat.Read(
+      *body, [&](FieldReader& codec) { ManifestFields(manifest, meta, codec); }));
   FLOTILLA_ASSIGN_OR_RETURN(manifest.meta, raft::DecodeSnapshotMeta(meta));
   FLOTILLA_RETURN_IF_ERROR(CheckFiles(manifest.files));
   return manifest;
 }
 
-SnapshotDescriber::SnapshotDescriber(Disk& disk, std::string folder, ShardId group,
+SnapshotDescriber::SnapshotDescriber(Disk& disk, std::string dir, ShardId group,
                                      const raft::SnapshotMeta& meta, std::string engine_note)
     : disk_(disk),
-      folder_(std::move(folder)),
+      dir_(std::move(dir)),
       manifest_{.group = group, .meta = meta, .engine_note = std::move(engine_note), .files = {}} {}
 
 absl::StatusOr<bool> SnapshotDescriber::DescribeNext() {
   if (!names_.has_value()) {
-    FLOTILLA_ASSIGN_OR_RETURN(names_, disk_.List(folder_));
+    FLOTILLA_ASSIGN_OR_RETURN(names_, disk_.List(dir_));
   }
   if (manifest_.files.size() == names_->size()) return false;
   FLOTILLA_ASSIGN_OR_RETURN(SnapshotFile file,
-                            Describe(disk_, folder_, (*names_)[manifest_.files.size()]));
+                            Describe(disk_, dir_, (*names_)[manifest_.files.size()]));
   manifest_.files.push_back(std::move(file));
   return true;
 }

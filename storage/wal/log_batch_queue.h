@@ -19,7 +19,7 @@ struct PendingBatch {
   Lsn lsn;
   std::string bytes;  // room for the header, then items
   uint32_t item_count = 0;
-  // It has more than a census: a later batch must vouch for it.
+  // It has more than an index record: a later batch must vouch for it.
   bool has_records = false;
   // The stream's totals before this batch; see BatchHeader.
   uint64_t lifecycle_items = 0;
@@ -40,7 +40,7 @@ class BatchQueue {
   PendingBatch& Open();
   // Call after adding an item to the batch that Open returned. `is_first`: it is its group's first.
   void CountItem(bool is_lifecycle, bool is_first);
-  void CountCensus() { ++batches_.back().item_count; }
+  void CountIndexRecord() { ++batches_.back().item_count; }
 
   bool empty() const { return batches_.empty(); }
   size_t size() const { return batches_.size(); }

@@ -85,9 +85,8 @@ class LogDump {
   LogDump(DumpFormat format, absl::FunctionRef<void(std::string_view)> print)
       : format_(format), print_(print) {}
 
-  absl::Status DumpSegment(Disk& disk, const std::string& folder, const std::string& name) {
-    FLOTILLA_ASSIGN_OR_RETURN(SegmentReader reader,
-                              SegmentReader::Open(disk, JoinPath(folder, name)));
+  absl::Status DumpSegment(Disk& disk, const std::string& dir, const std::string& name) {
+    FLOTILLA_ASSIGN_OR_RETURN(SegmentReader reader, SegmentReader::Open(disk, JoinPath(dir, name)));
     Line line(format_, 0, "segment");
     line.Add("file", name).Add("bytes", reader.file_bytes());
     if (reader.header().ok()) {
@@ -149,7 +148,7 @@ class LogDump {
       line.Add("members", state.snapshot.configuration.AllMembers().size());
       line.Add("note_bytes", state.engine_note.size());
     }
-    if (item.header.kind == ItemKind::kCensus) line.Add("groups", item.census.size());
+    if (item.header.kind == ItemKind::kIndexRecord) line.Add("groups", item.index_record.size());
     line.Add("entries", item.entries.size());
     Print(std::move(line));
     for (const EntryFrame& entry : item.entries) {
@@ -173,14 +172,14 @@ class LogDump {
 
 }  // namespace
 
-absl::Status DumpLog(Disk& disk, const std::string& folder, DumpFormat format,
+absl::Status DumpLog(Disk& disk, const std::string& dir, DumpFormat format,
                      absl::FunctionRef<void(std::string_view line)> print) {
-  FLOTILLA_ASSIGN_OR_RETURN(std::vector<std::string> names, disk.List(folder));
+  FLOTILLA_ASSIGN_OR_RETURN(std::vector<std::string> names, disk.List(dir));
   std::erase_if(names, [](const auto& name) { return !ParseSegmentFileName(name).has_value(); });
   std::sort(names.begin(), names.end());
   LogDump dump(format, print);
   for (const std::string& name : names) {
-    FLOTILLA_RETURN_IF_ERROR(dump.DumpSegment(disk, folder, name));
+    FLOTILLA_RETURN_IF_ERROR(dump.DumpSegment(disk, dir, name));
   }
   return absl::OkStatus();
 }

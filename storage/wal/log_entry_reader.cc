@@ -34,7 +34,7 @@ absl::Status ReadRun(Disk& disk, ShardId id, EntryRun& run, std::vector<raft::En
 }  // namespace
 
 absl::StatusOr<std::vector<EntryRun>> PlanReads(const LogGroup& group, SegmentMap& segments,
-                                                const std::string& folder, LogIndex first,
+                                                const std::string& dir, LogIndex first,
                                                 LogIndex last, uint64_t max_bytes,
                                                 Lsn durable_lsn) {
   std::vector<EntryRun> runs;
@@ -52,7 +52,7 @@ absl::StatusOr<std::vector<EntryRun>> PlanReads(const LogGroup& group, SegmentMa
     const uint64_t offset = place->offset + location.offset;
     if (runs.empty() || !Continues(runs.back(), *place, offset)) {
       runs.push_back({.segment = place->segment,
-                      .path = JoinPath(folder, SegmentFileName(place->segment)),
+                      .path = JoinPath(dir, SegmentFileName(place->segment)),
                       .file = segments.Get(place->segment).read_file,
                       .offset = offset,
                       .first = index});

@@ -32,7 +32,7 @@ struct EntryRun {
 // and before entries that are not durable. kNotFound when `first` is not there; kDataLoss when its
 // batch was lost.
 absl::StatusOr<std::vector<EntryRun>> PlanReads(const LogGroup& group, SegmentMap& segments,
-                                                const std::string& folder, LogIndex first,
+                                                const std::string& dir, LogIndex first,
                                                 LogIndex last, uint64_t max_bytes, Lsn durable_lsn);
 
 // Reads the runs and checks every entry: kDataLoss when one is damaged or is not the one that the

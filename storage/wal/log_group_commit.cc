@@ -1,12 +1,12 @@
 #include "storage/wal/log_group_commit.h"
 
 #include <algorithm>
-#include <chrono>
 #include <utility>
 
 #include "base/check.h"
+#include "base/limit.h"
 #include "base/status_macros.h"
-#include "storage/durable_folder.h"
+#include "storage/durable_dir.h"
 #include "storage/wal/log_records.h"
 #include "storage/wal/log_replay.h"
 
@@ -15,10 +15,10 @@ namespace flotilla::storage {
 namespace {
 
 // What is rewritten is held in memory; a group with more than this has to be compacted instead.
-constexpr uint64_t kRewriteBytesMax = 256ull << 20;
+FLOTILLA_LIMIT(uint64_t, kRewriteBytesMax, 256ull << 20, 4 << 20);
 // Entries count as lost once they were unreadable for this long, at this many tries.
-constexpr Duration kUnreadableFor = std::chrono::minutes(1);
-constexpr uint64_t kUnreadableTries = 10;
+FLOTILLA_LIMIT(Duration, kUnreadableFor, 1min, 20s);
+FLOTILLA_LIMIT(uint64_t, kUnreadableTries, 10, 3);
 
 void LogRecovery(const RecoveredLog& log, Logger& logger) {
   logger.Info("log_recovered", {{"segments", log.segments.size()},
@@ -44,8 +44,8 @@ absl::StatusOr<std::unique_ptr<Log>> Log::Open(const LogOptions& options, Disk& 
                                                Recovery* recovery) {
   FLOTILLA_CHECK_GE(options.segment_bytes, 3 * kLogBlockBytes);
   FLOTILLA_ASSIGN_OR_RETURN(RecoveredLog recovered, ReadLog(options, disk));
-  FLOTILLA_RETURN_IF_ERROR(disk.CreateFolder(options.folder));
-  FLOTILLA_RETURN_IF_ERROR(SyncFolderAndParents(disk, options.folder));
+  FLOTILLA_RETURN_IF_ERROR(disk.CreateDir(options.dir));
+  FLOTILLA_RETURN_IF_ERROR(SyncDirAndParents(disk, options.dir));
   FLOTILLA_RETURN_IF_ERROR(CloseRecoveredLog(options, disk, recovered));
   LogRecovery(recovered, logger);
   *recovery = std::move(recovered.recovery);
@@ -75,8 +75,8 @@ GroupCommitLog::GroupCommitLog(const LogOptions& options, Disk& disk, Clock& clo
   // lost there. It rides along with the first batch, which can release that segment at the
   // earliest.
   for (auto& [id, group] : groups_) {
-    const bool only_in_a_census = group.state_lsn().is_none();
-    if (group.suspect() || only_in_a_census) WriteRewrite(id, {}, group, writer_.queue());
+    const bool only_in_a_index_record = group.state_lsn().is_none();
+    if (group.suspect() || only_in_a_index_record) WriteRewrite(id, {}, group, writer_.queue());
   }
   // A crash may have come between the record that superseded a segment and the batch that declares
   // it unneeded. An idle node writes no other batch, so one leaves with the first Submit.
@@ -87,26 +87,27 @@ GroupCommitLog::GroupCommitLog(const LogOptions& options, Disk& disk, Clock& clo
 
 void GroupCommitLog::Enqueue(ShardId group, LogRecord record, Task durable) {
   if (writer_.stopped()) return;
-  if (!groups_.empty() && writer_.queue().Open().lsn >= next_census_) TakeCensus();
+  if (!groups_.empty() && writer_.queue().Open().lsn >= next_index_record_) TakeIndexRecord();
   std::visit([&](auto& r) { Record(group, std::move(r), std::move(durable)); }, record);
 }
 
-// A marker takes a whole block anyway, so a census of few groups is free.
+// A marker takes a whole block anyway, so an index record of few groups is free.
 void GroupCommitLog::OnMarker() {
-  constexpr size_t kGroupsInABlock = 256;
-  if (groups_.size() <= kGroupsInABlock || writer_.queue().Open().lsn >= next_census_) TakeCensus();
+  FLOTILLA_LIMIT(size_t, kGroupsInABlock, 256, 1);
+  if (groups_.size() <= kGroupsInABlock || writer_.queue().Open().lsn >= next_index_record_)
+    TakeIndexRecord();
 }
 
 // The last item written is its group's only record, so a later batch should list the group too.
-void GroupCommitLog::WantCensus() {
-  next_census_ = std::min(next_census_, writer_.queue().back().lsn.next());
+void GroupCommitLog::WantIndexRecord() {
+  next_index_record_ = std::min(next_index_record_, writer_.queue().back().lsn.next());
 }
 
-void GroupCommitLog::TakeCensus() {
-  constexpr uint64_t kBatchesBetween = 256;
-  if (!writes_censuses_) return;
-  WriteCensus(groups_, writer_.queue());
-  next_census_ = writer_.queue().back().lsn + kBatchesBetween + groups_.size() / 16;
+void GroupCommitLog::TakeIndexRecord() {
+  FLOTILLA_LIMIT(uint64_t, kBatchesBetween, 256, 1);
+  if (!writes_index_records_) return;
+  WriteIndexRecord(groups_, writer_.queue());
+  next_index_record_ = writer_.queue().back().lsn + kBatchesBetween + groups_.size() / 16;
 }
 
 void GroupCommitLog::Record(ShardId id, const AppendRecord& record, Task durable) {
@@ -134,8 +135,8 @@ void GroupCommitLog::Record(ShardId id, SnapshotRecord record, Task durable) {
   Replaced(id, std::move(durable));
 }
 
-void GroupCommitLog::Record(ShardId id, DescentRecord record, Task durable) {
-  WriteDescent(id, std::move(record), groups_[id], writer_.queue());
+void GroupCommitLog::Record(ShardId id, CopyHistoryRecord record, Task durable) {
+  WriteCopyHistory(id, std::move(record), groups_[id], writer_.queue());
   superseded_ = true;
   writer_.AddSynced(std::move(durable), 1);
 }
@@ -151,7 +152,7 @@ void GroupCommitLog::Record(ShardId id, const SuspectRecord& /*record*/, Task du
 }
 
 void GroupCommitLog::Replaced(ShardId id, Task durable) {
-  WantCensus();
+  WantIndexRecord();
   superseded_ = true;
   for (Task& waiting : rewrites_.Finish(id)) writer_.AddSynced(std::move(waiting), 0);
   writer_.AddSynced(std::move(durable), 1);
@@ -201,7 +202,7 @@ absl::StatusOr<std::vector<EntryRun>> GroupCommitLog::Plan(ShardId id, LogIndex 
                                                            LogIndex last, uint64_t max_bytes) {
   const auto found = groups_.find(id);
   if (found == groups_.end()) return absl::NotFoundError("the log knows no group " + ToString(id));
-  return PlanReads(found->second, segments_, options_.folder, first, last, max_bytes,
+  return PlanReads(found->second, segments_, options_.dir, first, last, max_bytes,
                    writer_.durable_lsn());
 }
 
@@ -324,7 +325,7 @@ void GroupCommitLog::FinishRewrite(Rewrites::Ready rewrite,
   if (was_read) {
     const std::vector<raft::Entry> entries = rewrites_.Merge(rewrite, *std::move(read), group);
     WriteRewrite(rewrite.group, entries, group, writer_.queue());
-    WantCensus();
+    WantIndexRecord();
     superseded_ = true;
   } else {
     OnRewriteFailed(rewrite.group, read.status());

@@ -33,7 +33,7 @@ class GroupCommitLog : public Log {
   std::optional<RecalledGroup> Recall(ShardId group) const override;
   std::vector<ShardId> GroupsPinningOldest() const override;
   void Rewrite(ShardId group, Task durable) override;
-  void BeginCensuses() override { writes_censuses_ = true; }
+  void BeginIndexRecords() override { writes_index_records_ = true; }
   void Close(Task done) override { writer_.Close(std::move(done)); }
   LogStatus Status() const override;
 
@@ -49,7 +49,7 @@ class GroupCommitLog : public Log {
   void Record(ShardId id, const AppendRecord& record, Task durable);
   void Record(ShardId id, CompactRecord record, Task durable);
   void Record(ShardId id, SnapshotRecord record, Task durable);
-  void Record(ShardId id, DescentRecord record, Task durable);
+  void Record(ShardId id, CopyHistoryRecord record, Task durable);
   void Record(ShardId id, const TombstoneRecord& record, Task durable);
   void Record(ShardId id, const SuspectRecord& record, Task durable);
   // After a record that replaces everything of the group.
@@ -57,8 +57,8 @@ class GroupCommitLog : public Log {
 
   void OnDurable();
   void OnMarker();
-  void WantCensus();
-  void TakeCensus();
+  void WantIndexRecord();
+  void TakeIndexRecord();
   SegmentNumber FirstNeeded();
   // The oldest segment that holds a live record, or else the newest.
   SegmentNumber FirstInUse(Lsn next_batch) const;
@@ -83,9 +83,9 @@ class GroupCommitLog : public Log {
   const SegmentNumber last_damaged_;
   Rewrites rewrites_;
   std::map<ShardId, FailedRewrites> failed_rewrites_;
-  bool writes_censuses_ = options_.census;
-  // A batch from here on is to hold a census.
-  Lsn next_census_{1};
+  bool writes_index_records_ = options_.index_record;
+  // A batch from here on is to hold an index record.
+  Lsn next_index_record_{1};
   // Something was superseded since the oldest needed segment was last computed.
   bool superseded_ = true;
 

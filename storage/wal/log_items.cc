@@ -12,7 +12,7 @@ namespace flotilla::storage {
 
 namespace {
 
-constexpr uint8_t kItemHasDescent = 0x80;
+constexpr uint8_t kItemHasCopyHistory = 0x80;
 // The length field counts the bytes that follow it.
 constexpr size_t kLengthOffset = 2;
 constexpr size_t kLengthEnd = kLengthOffset + 4;
@@ -33,7 +33,7 @@ std::optional<raft::HardState> TakeHardState(Decoder& in) {
   return hard_state;
 }
 
-absl::StatusOr<GroupState> TakeGroupState(Decoder& in, bool has_descent) {
+absl::StatusOr<GroupState> TakeGroupState(Decoder& in, bool has_copy_history) {
   GroupState state;
   state.replica = ReplicaId(in.Varint());
   state.lowest_allowed = ReplicaId(in.Varint());
@@ -41,13 +41,13 @@ absl::StatusOr<GroupState> TakeGroupState(Decoder& in, bool has_descent) {
   state.hard_state = TakeHardState(in).value_or(raft::HardState());
   FLOTILLA_ASSIGN_OR_RETURN(state.snapshot, raft::DecodeSnapshotMeta(in.String()));
   state.engine_note = std::string(in.String());
-  if (has_descent) state.descent = std::string(in.String());
+  if (has_copy_history) state.copy_history = std::string(in.String());
   return state;
 }
 
-void TakeCensus(Decoder& in, std::vector<CensusLine>& census) {
+void TakeIndexRecord(Decoder& in, std::vector<IndexLine>& index_record) {
   for (uint64_t left = in.Varint(); left > 0 && in.ok(); --left) {
-    CensusLine& line = census.emplace_back();
+    IndexLine& line = index_record.emplace_back();
     line.group = ShardId(in.Varint());
     line.sequence = in.Varint();
     line.replica = ReplicaId(in.Varint());
@@ -86,18 +86,19 @@ std::string_view ItemKindName(ItemKind kind) {
       return "rewrite";
     case ItemKind::kSuspect:
       return "suspect";
-    case ItemKind::kCensus:
+    case ItemKind::kIndexRecord:
       return "census";
   }
   return "unknown";
 }
 
 bool ReplacesEverything(ItemKind kind) {
-  return kind != ItemKind::kAppend && kind != ItemKind::kCompact && kind != ItemKind::kCensus;
+  return kind != ItemKind::kAppend && kind != ItemKind::kCompact && kind != ItemKind::kIndexRecord;
 }
 
 bool HasGroupState(ItemKind kind) {
-  return kind != ItemKind::kAppend && kind != ItemKind::kTombstone && kind != ItemKind::kCensus;
+  return kind != ItemKind::kAppend && kind != ItemKind::kTombstone &&
+         kind != ItemKind::kIndexRecord;
 }
 
 bool IsLifecycle(ItemKind kind) {
@@ -107,7 +108,7 @@ bool IsLifecycle(ItemKind kind) {
 size_t BeginItem(const ItemHeader& header, std::string& batch) {
   const size_t began = batch.size();
   PutFixed8(batch, static_cast<uint8_t>(header.kind));
-  PutFixed8(batch, header.has_descent ? kItemHasDescent : 0);
+  PutFixed8(batch, header.has_copy_history ? kItemHasCopyHistory : 0);
   PutFixed32(batch, 0);  // the length's place
   PutVarint(batch, header.group.value());
   PutVarint(batch, header.sequence);
@@ -136,10 +137,10 @@ void PutGroupState(const GroupState& state, std::string& batch) {
   PutHardState(state.hard_state, batch);
   PutString(batch, raft::EncodeSnapshotMeta(state.snapshot));
   PutString(batch, state.engine_note);
-  if (!state.descent.empty()) PutString(batch, state.descent);
+  if (!state.copy_history.empty()) PutString(batch, state.copy_history);
 }
 
-void PutCensusLine(const CensusLine& line, std::string& batch) {
+void PutIndexLine(const IndexLine& line, std::string& batch) {
   PutVarint(batch, line.group.value());
   PutVarint(batch, line.sequence);
   PutVarint(batch, line.replica.value());
@@ -194,12 +195,12 @@ absl::StatusOr<Item> DecodeItem(std::string_view batch, Decoder& in) {
   Decoder body(in.Raw(in.Fixed32()));
   if (!in.ok()) return absl::DataLossError("item is cut short");
   if (kind < static_cast<uint8_t>(ItemKind::kAppend) ||
-      kind > static_cast<uint8_t>(ItemKind::kCensus)) {
+      kind > static_cast<uint8_t>(ItemKind::kIndexRecord)) {
     return absl::UnimplementedError("log item is of unknown kind " + std::to_string(kind));
   }
   item.header.kind = static_cast<ItemKind>(kind);
-  item.header.has_descent = flags == kItemHasDescent && HasGroupState(item.header.kind);
-  if (flags != 0 && !item.header.has_descent) {
+  item.header.has_copy_history = flags == kItemHasCopyHistory && HasGroupState(item.header.kind);
+  if (flags != 0 && !item.header.has_copy_history) {
     return absl::UnimplementedError("log item has unknown flags " + std::to_string(flags));
   }
   item.header.group = ShardId(body.Varint());
@@ -210,10 +211,10 @@ absl::StatusOr<Item> DecodeItem(std::string_view batch, Decoder& in) {
     item.hard_state = TakeHardState(body);
   } else if (item.header.kind == ItemKind::kTombstone) {
     item.lowest_allowed = ReplicaId(body.Varint());
-  } else if (item.header.kind == ItemKind::kCensus) {
-    TakeCensus(body, item.census);
+  } else if (item.header.kind == ItemKind::kIndexRecord) {
+    TakeIndexRecord(body, item.index_record);
   } else {
-    FLOTILLA_ASSIGN_OR_RETURN(item.state, TakeGroupState(body, item.header.has_descent));
+    FLOTILLA_ASSIGN_OR_RETURN(item.state, TakeGroupState(body, item.header.has_copy_history));
   }
   if (item.header.kind == ItemKind::kAppend || item.header.kind == ItemKind::kRewrite) {
     FLOTILLA_RETURN_IF_ERROR(TakeEntries(batch, item.header.group, body, item.entries));

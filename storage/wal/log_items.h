@@ -28,7 +28,7 @@ enum class ItemKind : uint8_t {
   kTombstone = 5,       // everything is forgotten but the lowest allowed replica id
   kRewrite = 6,         // a state and all entries: replaces everything earlier of the group
   kSuspect = 7,         // as kSnapshot; records before it were lost
-  kCensus = 8,          // lists every group's position; belongs to no group
+  kIndexRecord = 8,     // lists every group's position; belongs to no group
 };
 std::string_view ItemKindName(ItemKind kind);
 
@@ -47,7 +47,7 @@ struct GroupState {
   raft::HardState hard_state;
   raft::SnapshotMeta snapshot;  // the entries begin behind it
   std::string engine_note;
-  std::string descent{};
+  std::string copy_history{};
 
   friend bool operator==(const GroupState&, const GroupState&) = default;
 };
@@ -58,8 +58,8 @@ struct ItemHeader {
   uint64_t sequence = 0;  // of the group, from 1
   // Repeated in every item: a replica can be named suspect even when its state was lost.
   ReplicaId replica;
-  // The item has a state whose descent is not empty.
-  bool has_descent = false;
+  // The item has a state whose copy history is not empty.
+  bool has_copy_history = false;
 };
 
 // Writers append to a batch. An item is
@@ -87,21 +87,21 @@ absl::StatusOr<EntryFrame> DecodeEntryFrame(ShardId group, Decoder& in);
 raft::Entry ToEntry(const EntryFrame& frame);
 
 // A group's position. After data loss, recovery uses it to tell whether the group was affected.
-struct CensusLine {
+struct IndexLine {
   ShardId group;
   uint64_t sequence = 0;  // of its newest item
   ReplicaId replica;      // as in GroupState
   ReplicaId lowest_allowed;
 };
-void PutCensusLine(const CensusLine& line, std::string& batch);
+void PutIndexLine(const IndexLine& line, std::string& batch);
 
 struct Item {
   ItemHeader header;
   std::optional<raft::HardState> hard_state;  // kAppend
-  std::optional<GroupState> state;            // all but kAppend, kTombstone and kCensus
+  std::optional<GroupState> state;            // all but kAppend, kTombstone and kIndexRecord
   ReplicaId lowest_allowed;                   // kTombstone
   std::vector<EntryFrame> entries;            // kAppend, kRewrite
-  std::vector<CensusLine> census;             // kCensus
+  std::vector<IndexLine> index_record;        // kIndexRecord
 };
 
 // Reads one item from the front of `in`, which is a part of `batch`; views point into it.

@@ -16,12 +16,13 @@ class ItemInBatch {
  public:
   ItemInBatch(ItemKind kind, ShardId id, LogGroup& group, BatchQueue& queue)
       : kind_(kind), is_first_(group.sequence() == 0), queue_(queue), batch_(queue.Open()) {
-    began_ = BeginItem({.kind = kind,
-                        .group = id,
-                        .sequence = group.NextSequence(),
-                        .replica = group.state().replica,
-                        .has_descent = HasGroupState(kind) && !group.state().descent.empty()},
-                       batch_.bytes);
+    began_ =
+        BeginItem({.kind = kind,
+                   .group = id,
+                   .sequence = group.NextSequence(),
+                   .replica = group.state().replica,
+                   .has_copy_history = HasGroupState(kind) && !group.state().copy_history.empty()},
+                  batch_.bytes);
   }
   ~ItemInBatch() {
     EndItem(began_, batch_.bytes);
@@ -104,7 +105,7 @@ void WriteSnapshot(ShardId id, SnapshotRecord record, LogGroup& group, BatchQueu
                    .hard_state = record.hard_state,
                    .snapshot = std::move(record.meta),
                    .engine_note = std::move(record.engine_note),
-                   .descent = std::move(record.descent)};
+                   .copy_history = std::move(record.copy_history)};
   group.DropAll(state.snapshot.index.next());
   group.SetSuspect(false);
   PutState(created ? ItemKind::kReplicaCreated : ItemKind::kSnapshot, id, std::move(state), group,
@@ -112,10 +113,10 @@ void WriteSnapshot(ShardId id, SnapshotRecord record, LogGroup& group, BatchQueu
 }
 
 // A compaction that drops nothing carries the new state.
-void WriteDescent(ShardId id, DescentRecord record, LogGroup& group, BatchQueue& queue) {
+void WriteCopyHistory(ShardId id, CopyHistoryRecord record, LogGroup& group, BatchQueue& queue) {
   CheckRunning(group);
   GroupState state = group.state();
-  state.descent = std::move(record.descent);
+  state.copy_history = std::move(record.copy_history);
   PutState(ItemKind::kCompact, id, std::move(state), group, queue);
 }
 
@@ -149,19 +150,19 @@ void WriteRewrite(ShardId id, const std::vector<raft::Entry>& entries, LogGroup&
   for (const raft::Entry& entry : entries) group.Move(entry.index, PutEntry(id, entry, item));
 }
 
-void WriteCensus(const std::map<ShardId, LogGroup>& groups, BatchQueue& queue) {
+void WriteIndexRecord(const std::map<ShardId, LogGroup>& groups, BatchQueue& queue) {
   PendingBatch& batch = queue.Open();
-  const size_t began = BeginItem({.kind = ItemKind::kCensus}, batch.bytes);
+  const size_t began = BeginItem({.kind = ItemKind::kIndexRecord}, batch.bytes);
   PutVarint(batch.bytes, groups.size());
   for (const auto& [id, group] : groups) {
-    PutCensusLine({.group = id,
-                   .sequence = group.sequence(),
-                   .replica = group.state().replica,
-                   .lowest_allowed = group.state().lowest_allowed},
-                  batch.bytes);
+    PutIndexLine({.group = id,
+                  .sequence = group.sequence(),
+                  .replica = group.state().replica,
+                  .lowest_allowed = group.state().lowest_allowed},
+                 batch.bytes);
   }
   EndItem(began, batch.bytes);
-  queue.CountCensus();
+  queue.CountIndexRecord();
 }
 
 }  // namespace flotilla::storage

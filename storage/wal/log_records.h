@@ -18,7 +18,7 @@ namespace flotilla::storage {
 void WriteAppend(ShardId id, const AppendRecord& record, LogGroup& group, BatchQueue& queue);
 void WriteCompact(ShardId id, CompactRecord record, LogGroup& group, BatchQueue& queue);
 void WriteSnapshot(ShardId id, SnapshotRecord record, LogGroup& group, BatchQueue& queue);
-void WriteDescent(ShardId id, DescentRecord record, LogGroup& group, BatchQueue& queue);
+void WriteCopyHistory(ShardId id, CopyHistoryRecord record, LogGroup& group, BatchQueue& queue);
 void WriteSuspect(ShardId id, LogGroup& group, BatchQueue& queue);
 void WriteTombstone(ShardId id, const TombstoneRecord& record, LogGroup& group, BatchQueue& queue);
 
@@ -27,9 +27,9 @@ void WriteTombstone(ShardId id, const TombstoneRecord& record, LogGroup& group, 
 void WriteRewrite(ShardId id, const std::vector<raft::Entry>& entries, LogGroup& group,
                   BatchQueue& queue);
 
-// Records each group's position. A census has no waiter. It also needs no later batch to vouch for
-// it.
-void WriteCensus(const std::map<ShardId, LogGroup>& groups, BatchQueue& queue);
+// Records each group's position. An index record has no waiter. It also needs no later batch to
+// vouch for it.
+void WriteIndexRecord(const std::map<ShardId, LogGroup>& groups, BatchQueue& queue);
 
 }  // namespace flotilla::storage
 

@@ -66,15 +66,14 @@ absl::Status LogScan::Run(const std::vector<SegmentNumber>& numbers) {
 }
 
 absl::Status LogScan::ScanSegment(SegmentNumber number, bool is_last) {
-  const std::string path = JoinPath(options_.folder, SegmentFileName(number));
+  const std::string path = JoinPath(options_.dir, SegmentFileName(number));
   FLOTILLA_ASSIGN_OR_RETURN(SegmentReader reader, SegmentReader::Open(disk_, path));
   if (reader.header().ok()) FLOTILLA_RETURN_IF_ERROR(CheckOwner(*reader.header(), number));
   if (expected_.is_none()) {
     FLOTILLA_RETURN_IF_ERROR(Annotate(FindBeginning(reader, number), path));
   }
   if (expected_.is_none() && is_last) {
-    return absl::DataLossError("the beginning of the log in " + options_.folder +
-                               " cannot be read");
+    return absl::DataLossError("the beginning of the log in " + options_.dir + " cannot be read");
   }
   log_.segments.AddSegment(number, reader.file_bytes(), expected_);
   absl::Status scanned;
@@ -89,7 +88,7 @@ absl::Status LogScan::ScanSegment(SegmentNumber number, bool is_last) {
 }
 
 absl::Status LogScan::CheckOwner(const SegmentHeader& header, SegmentNumber number) const {
-  const std::string name = JoinPath(options_.folder, SegmentFileName(number));
+  const std::string name = JoinPath(options_.dir, SegmentFileName(number));
   if (header.node != options_.node) {
     return absl::FailedPreconditionError(name + " belongs to node " + ToString(header.node) +
                                          ", this is node " + ToString(options_.node));
@@ -205,19 +204,19 @@ absl::Status LogScan::Take(const FoundBatch& batch) {
 
 absl::Status LogScan::CheckEnd() const {
   if (damage_) {
-    return absl::DataLossError("the end of the log in " + options_.folder +
+    return absl::DataLossError("the end of the log in " + options_.dir +
                                " is damaged: what is lost cannot be told");
   }
   if (!log_.segments.empty() && log_.segments.oldest().number > log_.first_needed_segment &&
       !log_.first_needed_segment.is_none()) {
     return absl::DataLossError("segment " + ToString(log_.first_needed_segment) +
-                               " is missing in " + options_.folder);
+                               " is missing in " + options_.dir);
   }
   return absl::OkStatus();
 }
 
-absl::StatusOr<std::vector<std::string>> ListFolder(const LogOptions& options, Disk& disk) {
-  absl::StatusOr<std::vector<std::string>> names = disk.List(options.folder);
+absl::StatusOr<std::vector<std::string>> ListDir(const LogOptions& options, Disk& disk) {
+  absl::StatusOr<std::vector<std::string>> names = disk.List(options.dir);
   if (absl::IsNotFound(names.status())) return std::vector<std::string>();
   return names;
 }
@@ -251,7 +250,7 @@ std::string FooterOf(const RecoveredLog& log) {
 absl::Status GiveBackRest(const LogOptions& options, Disk& disk, File& file, RecoveredLog& log) {
   const uint64_t bytes = log.tail->offset + 2 * kLogBlockBytes;
   FLOTILLA_ASSIGN_OR_RETURN(const uint64_t size, file.Size());
-  const absl::StatusOr<uint64_t> free = disk.FreeBytes(options.folder);
+  const absl::StatusOr<uint64_t> free = disk.FreeBytes(options.dir);
   if (bytes >= size || !free.ok() || options.segment_bytes <= *free / 8) return absl::OkStatus();
   const SegmentHeader header = {.node = options.node,
                                 .incarnation = options.incarnation,
@@ -270,17 +269,17 @@ absl::Status GiveBackRest(const LogOptions& options, Disk& disk, File& file, Rec
 }  // namespace
 
 absl::StatusOr<RecoveredLog> ReadLog(const LogOptions& options, Disk& disk) {
-  FLOTILLA_ASSIGN_OR_RETURN(const std::vector<std::string> names, ListFolder(options, disk));
+  FLOTILLA_ASSIGN_OR_RETURN(const std::vector<std::string> names, ListDir(options, disk));
   RecoveredLog log;
   std::vector<SegmentNumber> numbers;
   for (const std::string& name : names) {
     if (const auto number = ParseSegmentFileName(name)) numbers.push_back(*number);
-    if (IsSpareFileName(name)) log.spares.push_back(JoinPath(options.folder, name));
+    if (IsSpareFileName(name)) log.spares.push_back(JoinPath(options.dir, name));
   }
   std::sort(numbers.begin(), numbers.end());
   if (!numbers.empty()) {
     FLOTILLA_RETURN_IF_ERROR(
-        MatchCacheWithDevice(disk, JoinPath(options.folder, SegmentFileName(numbers.back()))));
+        MatchCacheWithDevice(disk, JoinPath(options.dir, SegmentFileName(numbers.back()))));
   }
   FLOTILLA_RETURN_IF_ERROR(LogScan(options, disk, log).Run(numbers));
   return log;
@@ -288,7 +287,7 @@ absl::StatusOr<RecoveredLog> ReadLog(const LogOptions& options, Disk& disk) {
 
 absl::Status CloseRecoveredLog(const LogOptions& options, Disk& disk, RecoveredLog& log) {
   if (log.last_segment.is_none()) return absl::OkStatus();
-  const std::string path = JoinPath(options.folder, SegmentFileName(log.last_segment));
+  const std::string path = JoinPath(options.dir, SegmentFileName(log.last_segment));
   FLOTILLA_ASSIGN_OR_RETURN(std::unique_ptr<File> file, disk.Open(path, OpenMode::kReadWrite));
   if (log.tail.has_value()) {
     // It may vouch for the batches in front: ReadLog saw them on the device.
@@ -298,7 +297,7 @@ absl::Status CloseRecoveredLog(const LogOptions& options, Disk& disk, RecoveredL
   if (log.tail.has_value()) FLOTILLA_RETURN_IF_ERROR(GiveBackRest(options, disk, *file, log));
   FLOTILLA_RETURN_IF_ERROR(file->Close());
   // The file's name may not be durable yet.
-  return disk.SyncDir(options.folder);
+  return disk.SyncDir(options.dir);
 }
 
 }  // namespace flotilla::storage

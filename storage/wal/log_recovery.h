@@ -1,4 +1,4 @@
-// Reads a log folder and decides which of its contents are valid. Blocking.
+// Reads a log directory and decides which of its contents are valid. Blocking.
 //
 // The rule ("CTRL" of Alagappan et al., FAST 2018): an unreadable batch of LSN x is an unsynced
 // tail, and cut, only when it is in the last segment and x is greater than the durable_lsn of every
@@ -47,7 +47,7 @@ struct RecoveredLog {
 };
 
 // Reads the log's durable contents. Its only side effect is to sync writes that were still pending.
-// A missing folder is an empty log. Errors: see Log::Open.
+// A missing directory is an empty log. Errors: see Log::Open.
 absl::StatusOr<RecoveredLog> ReadLog(const LogOptions& options, Disk& disk);
 
 // Writes the tail's footer, which prevents appends after a cut (cqlite#1390: torn bytes left in

@@ -28,7 +28,7 @@ RecoveredGroup ToRecovered(ShardId id, const LogGroup& group) {
           .engine_note = state.engine_note,
           .entries = {},
           .suspect = group.suspect(),
-          .descent = state.descent};
+          .copy_history = state.copy_history};
 }
 
 absl::Status LogReplay::ApplyBatch(const BatchView& batch, std::string_view batch_bytes) {
@@ -46,10 +46,10 @@ absl::Status LogReplay::ApplyBatch(const BatchView& batch, std::string_view batc
   Decoder in(batch.items);
   for (uint32_t i = 0; i < header.item_count; ++i) {
     FLOTILLA_ASSIGN_OR_RETURN(const Item item, DecodeItem(batch_bytes, in));
-    if (item.header.kind == ItemKind::kCensus) {
-      // A census matters only after a loss. It may list a group whose only item comes later.
+    if (item.header.kind == ItemKind::kIndexRecord) {
+      // An index record matters only after a loss. It may list a group whose only item comes later.
       if (!lost_anything()) continue;
-      for (const CensusLine& line : item.census) Compare(line, header.lsn);
+      for (const IndexLine& line : item.index_record) Compare(line, header.lsn);
       all_heard_of_ = absl::OkStatus();
       continue;
     }
@@ -63,7 +63,7 @@ absl::Status LogReplay::ApplyBatch(const BatchView& batch, std::string_view batc
 
 void LogReplay::NoteLoss(Lsn last) { last_lost_ = std::max(last_lost_, last); }
 
-void LogReplay::Compare(const CensusLine& line, Lsn lsn) {
+void LogReplay::Compare(const IndexLine& line, Lsn lsn) {
   Group& group = groups_[line.group];
   LogGroup& log = group.log;
   if (log.sequence() == line.sequence) {

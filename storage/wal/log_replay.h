@@ -3,7 +3,7 @@
 //
 // A loss in between makes a group suspect unless it is proven that nothing of it was lost: either
 // its next item follows without a gap in its sequence, or an item comes that replaces everything,
-// or a census says that the group has come no further.
+// or an index record says that the group has come no further.
 #ifndef FLOTILLA_STORAGE_WAL_LOG_REPLAY_H_
 #define FLOTILLA_STORAGE_WAL_LOG_REPLAY_H_
 
@@ -35,7 +35,7 @@ class LogReplay {
 
   // Call after the last batch. Decides which groups are suspect and fills in `recovery`; the writer
   // then continues with the groups. kDataLoss if a group was lost entirely, or if replicas may have
-  // been created or removed without a census recording it.
+  // been created or removed without an index record recording it.
   absl::Status Finish(Recovery* recovery);
   std::map<ShardId, LogGroup> TakeGroups();
 
@@ -51,7 +51,7 @@ class LogReplay {
     bool gap = false;
   };
 
-  void Compare(const CensusLine& line, Lsn lsn);
+  void Compare(const IndexLine& line, Lsn lsn);
   void CheckSequence(const ItemHeader& header, Group& group) const;
   void Apply(const Item& item, Lsn lsn, Group& group);
   void AppendEntries(const Item& item, Lsn lsn, Group& group);

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/limit.h"
 
 namespace flotilla::storage {
 
@@ -63,7 +64,7 @@ Segment& SegmentMap::Get(SegmentNumber number) {
 }
 
 void SegmentMap::KeepForReading(SegmentNumber number, std::shared_ptr<File> file) {
-  constexpr size_t kKeptMax = 8;
+  FLOTILLA_LIMIT(size_t, kKeptMax, 8, 1);
   Segment& segment = Get(number);
   if (segment.read_file != nullptr) return;
   segment.read_file = std::move(file);

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/limit.h"
 #include "base/status_macros.h"
 
 namespace flotilla::storage {
@@ -11,19 +12,19 @@ namespace flotilla::storage {
 namespace {
 
 // Kept for reuse; a burst of superseded segments beyond it gives its space back.
-constexpr size_t kSparesMax = 2;
+FLOTILLA_LIMIT(size_t, kSparesMax, 2, 1);
 // Zero-filling syncs after this many bytes, which bounds how long it delays the writer's syncs.
 // Behind 8 MiB those took 4 to 17 ms instead of 0.2, and so did every write.
-constexpr uint64_t kZeroFillBytes = 256 << 10;
+FLOTILLA_LIMIT(uint64_t, kZeroFillBytes, 256 << 10, 16 << 10);
 // A batch that lands on blocks that were only allocated costs its sync a write of metadata. From
 // this size on, that is cheaper than writing the blocks twice.
-constexpr uint64_t kLargeBatchBytes = 32 << 10;
+FLOTILLA_LIMIT(uint64_t, kLargeBatchBytes, 32 << 10, 1);
 // A process's first segment is small, unless a spare is larger, because the node needs it before it
 // can vote or append.
-constexpr uint64_t kFirstSegmentBytes = 4 << 20;
+FLOTILLA_LIMIT(uint64_t, kFirstSegmentBytes, 4 << 20, 16 << 10);
 // The minimum size when space is short.
-constexpr uint64_t kLeastSegmentBytes = 64 << 10;
-constexpr Duration kSpaceRetryDelay = std::chrono::seconds(1);
+FLOTILLA_LIMIT(uint64_t, kLeastSegmentBytes, 64 << 10, 16 << 10);
+FLOTILLA_LIMIT(Duration, kSpaceRetryDelay, 1s, 50ms);
 
 absl::Status ZeroFill(File& file, uint64_t from, uint64_t to) {
   const std::string zeros(std::min(kZeroFillBytes, to - std::min(from, to)), '\0');
@@ -52,7 +53,7 @@ struct SegmentPool::Preparation {
   uint64_t keep_free_bytes = 0;
   uint64_t take_bytes = 0;  // as many as the file has, up to this
   bool zero_fill = true;
-  std::string folder;
+  std::string dir;
 
   absl::Status status;
   std::unique_ptr<File> file;
@@ -63,7 +64,7 @@ struct SegmentPool::Preparation {
 // Makes the segment as small as it must be, given that `have` bytes of it are there.
 absl::Status SegmentPool::Preparation::FitIntoSpace(Disk& disk, uint64_t have) {
   if (bytes <= have) return absl::OkStatus();
-  FLOTILLA_ASSIGN_OR_RETURN(const uint64_t free, disk.FreeBytes(folder));
+  FLOTILLA_ASSIGN_OR_RETURN(const uint64_t free, disk.FreeBytes(dir));
   const uint64_t spare = free - std::min(free, keep_free_bytes);
   // Shrink the segment in proportion to the free space.
   while (bytes > have + spare / 8 && bytes > least_bytes) {
@@ -120,7 +121,7 @@ std::optional<PreparedSegment> SegmentPool::Take(uint64_t bytes) {
 // The name is random rather than a segment's number. A spare left by a crash may be in preparation
 // as a later segment, and a file of the same name would replace it (found by the simulator).
 std::string SegmentPool::NewSparePath() {
-  return JoinPath(options_.folder, SpareFileName(SegmentNumber(random_.Next())));
+  return JoinPath(options_.dir, SpareFileName(SegmentNumber(random_.Next())));
 }
 
 void SegmentPool::StartPreparation() {
@@ -141,7 +142,7 @@ void SegmentPool::StartPreparation() {
   job->keep_free_bytes = is_first_ ? 0 : options_.segment_bytes / 2;
   job->take_bytes = options_.segment_bytes;
   job->zero_fill = usual_batch_bytes_ < kLargeBatchBytes;
-  job->folder = options_.folder;
+  job->dir = options_.dir;
   if (spares_.empty()) {
     job->path = NewSparePath();
   } else {
@@ -166,7 +167,7 @@ void SegmentPool::CarryOut(Disk& disk, Preparation& job) {
     FLOTILLA_RETURN_IF_ERROR(job.file->Write(0, header));
     FLOTILLA_RETURN_IF_ERROR(job.file->Write(HeaderCopyOffset(job.bytes), header));
     FLOTILLA_RETURN_IF_ERROR(job.file->Sync());
-    return disk.SyncDir(job.folder);
+    return disk.SyncDir(job.dir);
   };
   job.status = prepare();
   if (absl::IsResourceExhausted(job.status) && job.file != nullptr) {
@@ -216,7 +217,7 @@ void SegmentPool::RecycleNext() {
   job->is_distrusted = job->segment <= distrusted_;
   job->keep = spares_.size() < kSparesMax && !job->is_distrusted;
   job->spare = NewSparePath();
-  sequence_->Run([job, &disk = disk_, folder = options_.folder] { CarryOut(disk, folder, *job); },
+  sequence_->Run([job, &disk = disk_, dir = options_.dir] { CarryOut(disk, dir, *job); },
                  [this, job] { FinishRecycling(*job); });
 }
 
@@ -231,13 +232,13 @@ void SegmentPool::FinishRecycling(Recycling& job) {
   RecycleNext();
 }
 
-// The folder is synced after each file, so that a crash leaves no hole in the row of numbers: a
+// The directory is synced after each file, so that a crash leaves no hole in the row of numbers: a
 // hole is how recovery sees that a file was lost.
-void SegmentPool::CarryOut(Disk& disk, const std::string& folder, Recycling& job) {
-  const std::string path = JoinPath(folder, SegmentFileName(job.segment));
+void SegmentPool::CarryOut(Disk& disk, const std::string& dir, Recycling& job) {
+  const std::string path = JoinPath(dir, SegmentFileName(job.segment));
   // Only a spare may be left shorter by a crash. A distrusted file must never be left as one.
   job.status = job.is_distrusted ? disk.Remove(path) : disk.Rename(path, job.spare);
-  if (job.status.ok()) job.status = disk.SyncDir(folder);
+  if (job.status.ok()) job.status = disk.SyncDir(dir);
   if (job.status.ok() && !job.keep && !job.is_distrusted)
     job.status = disk.RemoveGradually(job.spare);
 }

@@ -71,7 +71,7 @@ class SegmentPool {
   struct Recycling;
 
   static void CarryOut(Disk& disk, Preparation& job);
-  static void CarryOut(Disk& disk, const std::string& folder, Recycling& job);
+  static void CarryOut(Disk& disk, const std::string& dir, Recycling& job);
   std::string NewSparePath();
   void StartPreparation();
   void FinishPreparation(Preparation& job);

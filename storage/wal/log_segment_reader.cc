@@ -3,13 +3,14 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/limit.h"
 #include "base/status_macros.h"
 
 namespace flotilla::storage {
 
 namespace {
 
-constexpr uint64_t kWindowBytes = 1 << 20;
+FLOTILLA_LIMIT(uint64_t, kWindowBytes, 1 << 20, 4 << 10);
 
 }  // namespace
 

@@ -19,7 +19,7 @@ absl::Status Rotate(Disk& disk, Rotation& rotation) {
     FLOTILLA_RETURN_IF_ERROR(rotation.old_file->Close());
   }
   FLOTILLA_RETURN_IF_ERROR(disk.Rename(rotation.prepared_path, rotation.segment_path));
-  return disk.SyncDir(rotation.folder);
+  return disk.SyncDir(rotation.dir);
 }
 
 absl::Status WriteBatch(Disk& disk, WriteJob& job) {

@@ -19,7 +19,7 @@ struct Rotation {
   BatchHeader footer;
   uint64_t footer_offset = 0;
 
-  std::string folder;
+  std::string dir;
   std::string prepared_path;
   std::string segment_path;
 };

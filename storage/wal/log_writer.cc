@@ -117,9 +117,9 @@ void LogWriter::StartRotation(PreparedSegment next, Lsn first_lsn) {
                        .lifecycle_items = queue_.front().lifecycle_items,
                        .groups = queue_.front().groups};
   }
-  rotation.folder = options_.folder;
+  rotation.dir = options_.dir;
   rotation.prepared_path = next.path;
-  rotation.segment_path = JoinPath(options_.folder, SegmentFileName(next.number));
+  rotation.segment_path = JoinPath(options_.dir, SegmentFileName(next.number));
   segments_.AddSegment(next.number, next.file_bytes, first_lsn);
   active_ = ActiveSegment{.segment = std::move(next)};
 }

@@ -29,13 +29,13 @@ class ArchiverTest : public BackupRig {
   }
 };
 
-TEST_F(ArchiverTest, APowerCutDuringTheFirstRunLeavesAFolderThatTheNextTakes) {
+TEST_F(ArchiverTest, APowerCutDuringTheFirstRunLeavesADirThatTheNextTakes) {
   for (uint64_t seed = 0; seed < 200; ++seed) {
     simulation::SimDisk disk(seed);
     disk.DieAtCall(1 + seed % 10);
-    FolderStore(disk, "backup").Create().IgnoreError();
+    DirStore(disk, "backup").Create().IgnoreError();
     disk.Crash({});
-    EXPECT_EQ(FolderStore(disk, "backup").Create(), absl::OkStatus()) << seed;
+    EXPECT_EQ(DirStore(disk, "backup").Create(), absl::OkStatus()) << seed;
   }
 }
 

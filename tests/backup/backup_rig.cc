@@ -19,11 +19,11 @@ absl::StatusOr<WallTime> Writer::AddPoint() {
   return catalog_.newest().time;
 }
 
-Scratch::Scratch() : folder(testing::TempDir() + "backup_XXXXXX") {
-  FLOTILLA_CHECK(::mkdtemp(folder.data()) != nullptr);
+Scratch::Scratch() : dir(testing::TempDir() + "backup_XXXXXX") {
+  FLOTILLA_CHECK(::mkdtemp(dir.data()) != nullptr);
 }
 
-Scratch::~Scratch() { EXPECT_TRUE(disk.RemoveTree(folder).ok()); }
+Scratch::~Scratch() { EXPECT_TRUE(disk.RemoveTree(dir).ok()); }
 
 BackupRig::Moment BackupRig::Note() {
   cluster_.Pause(std::chrono::seconds(10));
@@ -64,10 +64,10 @@ testing::AssertionResult BackupRig::Refuses(WallTime time) {
 
 std::map<std::string, uint64_t> BackupRig::Files() {
   std::map<std::string, uint64_t> files;
-  for (const char* folder : {kPointsFolder, kTablesFolder, kLogFolder}) {
-    const std::vector<std::string> names = store_.List(folder).value();
+  for (const char* dir : {kPointsDir, kTablesDir, kLogDir}) {
+    const std::vector<std::string> names = store_.List(dir).value();
     for (const std::string& name : names) {
-      files[JoinPath(folder, name)] = store_.SizeOf(JoinPath(folder, name)).value();
+      files[JoinPath(dir, name)] = store_.SizeOf(JoinPath(dir, name)).value();
     }
   }
   return files;

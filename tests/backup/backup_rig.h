@@ -1,4 +1,4 @@
-// A fake cluster, and the folder of its backup on a simulated disk.
+// A fake cluster, and the directory of its backup on a simulated disk.
 #ifndef FLOTILLA_TESTS_BACKUP_BACKUP_RIG_H_
 #define FLOTILLA_TESTS_BACKUP_BACKUP_RIG_H_
 
@@ -29,7 +29,7 @@ class Writer {
   absl::StatusOr<WallTime> AddPoint();
 
  private:
-  FolderStore store_;
+  DirStore store_;
   Catalog catalog_;
   std::optional<Archiver> archiver_;
 };
@@ -39,7 +39,7 @@ struct Scratch {
   Scratch();
   ~Scratch();
 
-  std::string folder;
+  std::string dir;
   PosixDisk real_disk;
   storage::NeverSyncingDisk disk{real_disk};
   PosixClock clock;
@@ -65,15 +65,15 @@ class BackupRig : public testing::Test {
   // Both restore into a new cluster.
   testing::AssertionResult Restores(const Moment& moment);
   testing::AssertionResult Refuses(WallTime time);
-  // The files of the three folders, with their sizes.
+  // The files of the three directories, with their sizes.
   std::map<std::string, uint64_t> Files();
   Workshop workshop() {
-    return {store_, scratch_.disk, scratch_.engines, JoinPath(scratch_.folder, "shard")};
+    return {store_, scratch_.disk, scratch_.engines, JoinPath(scratch_.dir, "shard")};
   }
 
   FakeCluster cluster_;
   simulation::SimDisk disk_{1};
-  FolderStore store_{disk_, "backup"};
+  DirStore store_{disk_, "backup"};
   Scratch scratch_;
 };
 

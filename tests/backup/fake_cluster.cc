@@ -12,7 +12,7 @@ namespace flotilla::backup {
 
 namespace {
 
-constexpr const char* kCopyFolder = "copy";
+constexpr const char* kCopyDir = "copy";
 
 }  // namespace
 
@@ -45,7 +45,7 @@ kv::CommandResult FakeCluster::Do(ShardId shard, kv::Operation operation,
 
 ShardId FakeCluster::OwnerOf(sharding::Slot slot) const {
   const auto owns = [slot](const auto& one) {
-    return one.second.machine->applied().descriptor.arc.Contains(slot);
+    return one.second.machine->applied().descriptor.slot_range.Contains(slot);
   };
   return std::ranges::find_if(shards_, owns)->first;
 }
@@ -64,7 +64,7 @@ void FakeCluster::Split(ShardId parent) {
   const sharding::ShardDescriptor whole = shards_.at(parent).machine->applied().descriptor;
   const ShardId id(shards_.size() + 1);
   const sharding::Slot at{
-      static_cast<uint16_t>((whole.arc.first.value + whole.arc.last.value) / 2)};
+      static_cast<uint16_t>((whole.slot_range.first.value + whole.slot_range.last.value) / 2)};
   FLOTILLA_CHECK(Do(parent, kv::SplitShard{id, at, whole.version}).code == kv::ResultCode::kOk);
   const std::string note = Checkpoint(parent, ToString(id));
   Shard& child = shards_[id];
@@ -88,7 +88,7 @@ std::map<std::string, std::string> FakeCluster::Keys() const {
     const std::string prefix = kv::DataRowKey(0, "");
     for (row->Seek(prefix); row->Valid() && row->key().starts_with(prefix); row->Next()) {
       const std::string_view key = kv::UserKey(row->key());
-      if (!shard.machine->applied().descriptor.arc.Contains(sharding::SlotOf(key))) continue;
+      if (!shard.machine->applied().descriptor.slot_range.Contains(sharding::SlotOf(key))) continue;
       keys.emplace(key, kv::DecodeDataRow(row->value())->value);
     }
   }
@@ -109,29 +109,29 @@ absl::StatusOr<Cluster::Layout> FakeCluster::GetLayout() {
   Layout layout{.id = id_};
   for (const auto& [id, shard] : shards_)
     layout.shards.push_back(shard.machine->applied().descriptor);
-  std::ranges::sort(layout.shards, {}, [](const auto& shard) { return shard.arc.first; });
+  std::ranges::sort(layout.shards, {}, [](const auto& shard) { return shard.slot_range.first; });
   return layout;
 }
 
 absl::StatusOr<Cluster::Probe> FakeCluster::ProbeShard(ShardId shard) {
   FLOTILLA_RETURN_IF_ERROR(on_probe());
   const kv::AppliedState& applied = shards_.at(shard).machine->applied();
-  return Probe{applied.index, applied.descriptor.arc, WallNow()};
+  return Probe{applied.index, applied.descriptor.slot_range, WallNow()};
 }
 
-std::string FakeCluster::Checkpoint(ShardId shard, const std::string& folder) {
+std::string FakeCluster::Checkpoint(ShardId shard, const std::string& dir) {
   storage::Engine& engine = *shards_.at(shard).engine;
   FLOTILLA_CHECK(engine.Flush().ok());
-  return engine.Checkpoint(folder).value();
+  return engine.Checkpoint(dir).value();
 }
 
 absl::StatusOr<std::optional<Base>> FakeCluster::MakeCopy(ShardId shard, NodeId /*preferred*/,
                                                           LogIndex /*needed*/) {
   const kv::AppliedState& applied = shards_.at(shard).machine->applied();
-  storage::SnapshotDescriber describer(files_.disk, kCopyFolder, shard, applied.Meta(),
-                                       Checkpoint(shard, kCopyFolder));
+  storage::SnapshotDescriber describer(files_.disk, kCopyDir, shard, applied.Meta(),
+                                       Checkpoint(shard, kCopyDir));
   while (describer.DescribeNext().value()) continue;
-  copy_.emplace(files_.disk, kCopyFolder, describer.manifest());
+  copy_.emplace(files_.disk, kCopyDir, describer.manifest());
   return Base{shard, applied.index, ShardId(), applied.log_time, NodeId(1), describer.manifest()};
 }
 
@@ -141,7 +141,7 @@ absl::StatusOr<std::string> FakeCluster::ReadCopy(ShardId /*shard*/, uint64_t of
 
 void FakeCluster::DropCopy(ShardId /*shard*/) {
   copy_.reset();
-  FLOTILLA_CHECK(files_.disk.RemoveTree(kCopyFolder).ok());
+  FLOTILLA_CHECK(files_.disk.RemoveTree(kCopyDir).ok());
 }
 
 absl::StatusOr<Cluster::Entries> FakeCluster::ReadLog(ShardId shard, LogIndex after,

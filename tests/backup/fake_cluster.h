@@ -76,7 +76,7 @@ class FakeCluster final : public Cluster {
     std::vector<raft::Entry> log;
   };
 
-  std::string Checkpoint(ShardId shard, const std::string& folder);
+  std::string Checkpoint(ShardId shard, const std::string& dir);
 
   const ClusterId id_;
   EngineDisk files_;

@@ -62,10 +62,10 @@ TEST_F(PruneTest, EveryKeptTimeIsRestoredAndEveryOtherRefused) {
 TEST_F(PruneTest, NoLogFromBeforeTheFirstPointStays) {
   MakeHistory();
   ASSERT_TRUE(TryPrune({}).ok());
-  EXPECT_THAT(store_.List(kPointsFolder).value(), testing::ElementsAre("0000000005", "first"));
-  const std::vector<std::string> logs = store_.List(kLogFolder).value();
+  EXPECT_THAT(store_.List(kPointsDir).value(), testing::ElementsAre("0000000005", "first"));
+  const std::vector<std::string> logs = store_.List(kLogDir).value();
   ASSERT_EQ(logs.size(), 1);
-  EXPECT_THAT(store_.Get(JoinPath(kLogFolder, logs[0])).value(),
+  EXPECT_THAT(store_.Get(JoinPath(kLogDir, logs[0])).value(),
               testing::Not(testing::HasSubstr("round 9;")));
   EXPECT_EQ(Load().points().front().bases.size(), 3);
 }
@@ -172,7 +172,7 @@ TEST_F(PruneTest, ACrashAtAnyStepKeepsAllAndTheNextRunFinishes) {
       SCOPED_TRACE(count);
       ExpectKeptFrom(4);
       ASSERT_TRUE(TryPrune({.keep_last = 2}).ok());
-      EXPECT_EQ(store_.List(kLogFolder)->size(), 2);
+      EXPECT_EQ(store_.List(kLogDir)->size(), 2);
       EXPECT_TRUE(Restores(At(4)));
       if (!has_finished) continue;
       EXPECT_GT(count, 3);
@@ -189,8 +189,8 @@ TEST_F(PruneTest, NothingIsRemovedForAFirstPointThatAPowerCutTakesBack) {
   disk_.DieAfterCall(simulation::DiskCall::kRemove, 1, 0);
   ASSERT_FALSE(TryPrune({.keep_last = 2}).ok());
   disk_.KillProcess();
-  // The system writes the removal back, and not the other folders.
-  ASSERT_TRUE(store_.Sync(kTablesFolder).ok());
+  // The system writes the removal back, and not the other directories.
+  ASSERT_TRUE(store_.Sync(kTablesDir).ok());
   disk_.Crash(simulation::CrashModel::LoseAllUnsynced());
   EXPECT_EQ(Verify(Load(), workshop(), {.time = At(5).time}).status(), absl::OkStatus());
 }
@@ -219,9 +219,9 @@ TEST_F(PruneTest, TheTablesOfAnUnfinishedPointStay) {
   Writer follower(cluster_, disk_);
   Overwrite();
   cluster_.DropLogs();
-  const size_t tables = store_.List(kTablesFolder)->size();
+  const size_t tables = store_.List(kTablesDir)->size();
   cluster_.on_probe = [&] {
-    const bool has_copied = store_.List(kTablesFolder)->size() > tables;
+    const bool has_copied = store_.List(kTablesDir)->size() > tables;
     return has_copied ? absl::UnavailableError("no leader") : absl::OkStatus();
   };
   ASSERT_TRUE(absl::IsUnavailable(follower.AddPoint().status()));

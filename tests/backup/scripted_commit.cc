@@ -31,17 +31,17 @@ void ScriptedCommit::Begin() {
   FLOTILLA_CHECK(result.code == kv::ResultCode::kPrepared);
   record_.id = result.votes.front().id;
   forget_.ids = {record_.id};
-  AwaitAllBut(*result.arc);
+  AwaitAllBut(*result.slot_range);
   tally_.Add(std::move(result));
   phase_ = Phase::kPrepare;
 }
 
 void ScriptedCommit::Prepare() {
-  const sharding::Arc rest{.first = *awaited_.begin()};
+  const sharding::SlotRange rest{.first = *awaited_.begin()};
   kv::CommandResult result =
       cluster_.Do(cluster_.OwnerOf(rest.first), kv::PrepareTxn{record_.id, rest, body_});
   FLOTILLA_CHECK(result.code == kv::ResultCode::kPrepared);
-  Cover(*result.arc);
+  Cover(*result.slot_range);
   tally_.Add(std::move(result));
 }
 
@@ -53,7 +53,7 @@ void ScriptedCommit::Decide() {
   FLOTILLA_CHECK_EQ(result.votes.size(), 1U);
   record_.decision = result.votes.front().position;
   record_.prepares = prepares;
-  AwaitAllBut(*result.arc);
+  AwaitAllBut(*result.slot_range);
   phase_ = Phase::kFinish;
 }
 
@@ -64,16 +64,16 @@ void ScriptedCommit::Finish() {
                   kv::FinishTxn{record_.id, slot, record_.PrepareOf(slot), record_.decision});
   FLOTILLA_CHECK_EQ(result.votes.size(), 1U);
   forget_.finishes.push_back(result.votes.front().position);
-  Cover(*result.arc);
+  Cover(*result.slot_range);
 }
 
-void ScriptedCommit::AwaitAllBut(const sharding::Arc& arc) {
+void ScriptedCommit::AwaitAllBut(const sharding::SlotRange& slot_range) {
   body_.ListKeys([this](const kv::KeyUse& use) { awaited_.insert(sharding::SlotOf(use.key)); });
-  Cover(arc);
+  Cover(slot_range);
 }
 
-void ScriptedCommit::Cover(const sharding::Arc& arc) {
-  std::erase_if(awaited_, [&arc](sharding::Slot slot) { return arc.Contains(slot); });
+void ScriptedCommit::Cover(const sharding::SlotRange& slot_range) {
+  std::erase_if(awaited_, [&slot_range](sharding::Slot slot) { return slot_range.Contains(slot); });
 }
 
 }  // namespace flotilla::backup

@@ -30,8 +30,8 @@ class ScriptedCommit {
   void Prepare();
   void Decide();
   void Finish();
-  void AwaitAllBut(const sharding::Arc& arc);
-  void Cover(const sharding::Arc& arc);
+  void AwaitAllBut(const sharding::SlotRange& slot_range);
+  void Cover(const sharding::SlotRange& slot_range);
 
   FakeCluster& cluster_;
   const kv::TxnBody body_;

@@ -7,8 +7,8 @@ namespace flotilla::backup {
 
 namespace {
 
-constexpr sharding::Arc kLow{{0}, {99}};
-constexpr sharding::Arc kHigh{{100}, {16383}};
+constexpr sharding::SlotRange kLow{{0}, {99}};
+constexpr sharding::SlotRange kHigh{{100}, {16383}};
 constexpr kv::SessionToken kBeforeSplit{ShardId(1), LogIndex(5)};
 constexpr kv::SessionToken kAfterSplit{ShardId(1), LogIndex(15)};
 
@@ -34,7 +34,7 @@ TEST_F(SessionMergeTest, AShardThatTakesBothHalvesHasTheAnswersOfBoth) {
   AddAnswer(kBeforeSplit, 7, 3);
   AddChild();
   AddAnswer(kBeforeSplit, 8, 5);
-  const auto sessions = merge_.For(sharding::Arc());
+  const auto sessions = merge_.For(sharding::SlotRange());
   ASSERT_EQ(sessions.size(), 1);
   EXPECT_EQ(sessions[0].acknowledged_below, 5);
   EXPECT_EQ(kv::ListAnswers(sessions[0].answers)->size(), 2);
@@ -46,14 +46,14 @@ TEST_F(SessionMergeTest, ASessionThatOneHalfForgotStaysAwayFromItsSlots) {
   AddAnswer(kBeforeSplit, 7, 3);
   AddChild();
   EXPECT_EQ(merge_.For(kLow).size(), 1);
-  EXPECT_TRUE(merge_.For(sharding::Arc()).empty());
+  EXPECT_TRUE(merge_.For(sharding::SlotRange()).empty());
 }
 
 TEST_F(SessionMergeTest, AChildHasForgottenNothingThatCameAfterItsSplit) {
   AddParent();
   AddAnswer(kAfterSplit, 7, 3);
   AddChild();
-  EXPECT_EQ(merge_.For(sharding::Arc()).size(), 1);
+  EXPECT_EQ(merge_.For(sharding::SlotRange()).size(), 1);
   EXPECT_TRUE(merge_.For(kHigh).empty());
 }
 

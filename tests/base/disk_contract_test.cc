@@ -28,8 +28,8 @@ using Code = absl::StatusCode;
 
 struct DiskKind {
   std::string name;
-  // For a test that uses it in that folder.
-  std::function<std::unique_ptr<Disk>(const std::string& folder)> make;
+  // For a test that uses it in that directory.
+  std::function<std::unique_ptr<Disk>(const std::string& dir)> make;
 };
 
 struct RealDisk {
@@ -43,15 +43,15 @@ class OverRealDisk : private RealDisk, public Upper {
   explicit OverRealDisk(const Arguments&... arguments) : Upper(real, arguments...) {}
 };
 
-std::string MakeTemporaryFolder() {
+std::string MakeTemporaryDir() {
   std::string pattern = ::testing::TempDir() + "/flotilla_disk_XXXXXX";
   return ::mkdtemp(pattern.data());
 }
 
 class DiskContractTest : public ::testing::TestWithParam<DiskKind> {
  protected:
-  DiskContractTest() : root_(MakeTemporaryFolder()), disk_(GetParam().make(root_)) {
-    EXPECT_TRUE(disk_->CreateFolder(root_).ok());
+  DiskContractTest() : root_(MakeTemporaryDir()), disk_(GetParam().make(root_)) {
+    EXPECT_TRUE(disk_->CreateDir(root_).ok());
   }
   ~DiskContractTest() override {
     EXPECT_TRUE(disk_->RemoveTree(root_).ok());
@@ -192,8 +192,8 @@ TEST_P(DiskContractTest, AFileOpenedForReadingRefusesWrites) {
   EXPECT_EQ(Get("f"), "x");
 }
 
-TEST_P(DiskContractTest, ListGivesSortedNamesOfOneFolder) {
-  ASSERT_TRUE(disk_->CreateFolder(Path("b/deep")).ok());
+TEST_P(DiskContractTest, ListGivesSortedNamesOfOneDir) {
+  ASSERT_TRUE(disk_->CreateDir(Path("b/deep")).ok());
   Put("c", "");
   Put("a", "");
   Put("b/x", "");
@@ -207,12 +207,12 @@ TEST_P(DiskContractTest, RemoveRemovesFilesOnly) {
   EXPECT_TRUE(disk_->Remove(Path("f")).ok());
   EXPECT_FALSE(disk_->Exists(Path("f")).value());
   EXPECT_EQ(disk_->Remove(Path("f")).code(), Code::kNotFound);
-  ASSERT_TRUE(disk_->CreateFolder(Path("d")).ok());
+  ASSERT_TRUE(disk_->CreateDir(Path("d")).ok());
   EXPECT_EQ(disk_->Remove(Path("d")).code(), Code::kInvalidArgument);
 }
 
 TEST_P(DiskContractTest, RemoveTreeRemovesAllAndForgivesNothing) {
-  ASSERT_TRUE(disk_->CreateFolder(Path("d/e")).ok());
+  ASSERT_TRUE(disk_->CreateDir(Path("d/e")).ok());
   Put("d/e/f", "x");
   EXPECT_TRUE(disk_->RemoveTree(Path("d")).ok());
   EXPECT_FALSE(disk_->Exists(Path("d")).value());
@@ -228,12 +228,12 @@ TEST_P(DiskContractTest, RenameReplacesItsTarget) {
   EXPECT_EQ(disk_->Rename(Path("none"), Path("to")).code(), Code::kNotFound);
 }
 
-TEST_P(DiskContractTest, AFolderIsRenamedWithAllInIt) {
-  ASSERT_TRUE(disk_->CreateFolder(Path("d/e")).ok());
+TEST_P(DiskContractTest, ADirIsRenamedWithAllInIt) {
+  ASSERT_TRUE(disk_->CreateDir(Path("d/e")).ok());
   Put("d/e/f", "x");
   ASSERT_TRUE(disk_->Rename(Path("d"), Path("g")).ok());
   EXPECT_EQ(Get("g/e/f"), "x");
-  ASSERT_TRUE(disk_->CreateFolder(Path("d")).ok());
+  ASSERT_TRUE(disk_->CreateDir(Path("d")).ok());
   EXPECT_EQ(disk_->Rename(Path("d"), Path("g")).code(), Code::kAlreadyExists) << "not empty";
 }
 
@@ -255,12 +255,12 @@ TEST_P(DiskContractTest, AnOpenFileOutlivesItsName) {
   EXPECT_EQ(file->Read(0, 1).value(), "x");
 }
 
-TEST_P(DiskContractTest, CreateFolderMakesParentsAndAcceptsWhatIsThere) {
-  EXPECT_TRUE(disk_->CreateFolder(Path("a/b/c")).ok());
-  EXPECT_TRUE(disk_->CreateFolder(Path("a/b/c")).ok());
+TEST_P(DiskContractTest, CreateDirMakesParentsAndAcceptsWhatIsThere) {
+  EXPECT_TRUE(disk_->CreateDir(Path("a/b/c")).ok());
+  EXPECT_TRUE(disk_->CreateDir(Path("a/b/c")).ok());
   EXPECT_EQ(disk_->List(Path("a/b")).value(), Strings{"c"});
   Put("f", "");
-  EXPECT_FALSE(disk_->CreateFolder(Path("f")).ok()) << "a file is no folder";
+  EXPECT_FALSE(disk_->CreateDir(Path("f")).ok()) << "a file is no folder";
   EXPECT_EQ(disk_->SyncDir(Path("none")).code(), Code::kNotFound);
 }
 
@@ -287,8 +287,8 @@ INSTANTIATE_TEST_SUITE_P(
         DiskKind{"posix", [](const auto&) { return std::make_unique<PosixDisk>(); }},
         DiskKind{"simulated", [](const auto&) { return std::make_unique<simulation::SimDisk>(1); }},
         DiskKind{"forgetful",
-                 [](const std::string& folder) {
-                   return std::make_unique<OverRealDisk<storage::ForgetfulDisk>>(folder);
+                 [](const std::string& dir) {
+                   return std::make_unique<OverRealDisk<storage::ForgetfulDisk>>(dir);
                  }},
         DiskKind{"never_syncing",
                  [](const auto&) {
@@ -299,9 +299,9 @@ INSTANTIATE_TEST_SUITE_P(
 TEST(DiskPaths, JoinAndParentAreInverse) {
   EXPECT_EQ(JoinPath("a/b", "c"), "a/b/c");
   EXPECT_EQ(JoinPath("a/", "c"), "a/c");
-  EXPECT_EQ(ParentFolder("a/b/c"), "a/b");
-  EXPECT_EQ(ParentFolder("c"), ".");
-  EXPECT_EQ(ParentFolder("/c"), "/");
+  EXPECT_EQ(ParentDir("a/b/c"), "a/b");
+  EXPECT_EQ(ParentDir("c"), ".");
+  EXPECT_EQ(ParentDir("/c"), "/");
 }
 
 TEST(PosixDisk, RunningOutOfDescriptorsSaysWhichLimitToRaise) {
@@ -335,26 +335,26 @@ class NoDescriptors {
 
 TEST(PosixDisk, ConnectionsDoNotTakeItsDescriptors) {
   PosixDisk disk;
-  const std::string folder = ::testing::TempDir() + "descriptors";
-  ASSERT_TRUE(disk.CreateFolder(folder).ok());
+  const std::string dir = ::testing::TempDir() + "descriptors";
+  ASSERT_TRUE(disk.CreateDir(dir).ok());
   std::vector<std::unique_ptr<File>> open;
   const auto close_one = [&open] { open.pop_back(); };
   // Once with descriptors: UBSan looks at the first object of a type through a pipe.
-  open.push_back(*disk.Open(folder + "/file", OpenMode::kCreateOrReuse));
+  open.push_back(*disk.Open(dir + "/file", OpenMode::kCreateOrReuse));
   std::thread(close_one).join();
   for (int round = 0; round < 2; ++round) {
     // The reserve fills up again as soon as it can.
-    ASSERT_TRUE(disk.SyncDir(folder).ok());
+    ASSERT_TRUE(disk.SyncDir(dir).ok());
     const NoDescriptors none;
     for (int i = 0; i < 10; ++i) {
-      auto file = disk.Open(folder + "/file", OpenMode::kCreateOrReuse);
+      auto file = disk.Open(dir + "/file", OpenMode::kCreateOrReuse);
       ASSERT_TRUE(file.ok()) << file.status();
       open.push_back(*std::move(file));
     }
-    EXPECT_EQ(disk.List(folder)->size(), 1u);
-    EXPECT_TRUE(disk.SyncDir(folder).ok());
+    EXPECT_EQ(disk.List(dir)->size(), 1u);
+    EXPECT_TRUE(disk.SyncDir(dir).ok());
     while (true) {
-      auto file = disk.Open(folder + "/file", OpenMode::kReadOnly);
+      auto file = disk.Open(dir + "/file", OpenMode::kReadOnly);
       if (file.ok()) {
         open.push_back(*std::move(file));
         continue;
@@ -364,11 +364,11 @@ TEST(PosixDisk, ConnectionsDoNotTakeItsDescriptors) {
     }
     // Whoever closes one gives it back.
     std::thread closer(close_one);
-    EXPECT_TRUE(disk.SyncDir(folder).ok());
+    EXPECT_TRUE(disk.SyncDir(dir).ok());
     closer.join();
     open.clear();
   }
-  EXPECT_TRUE(disk.RemoveTree(folder).ok());
+  EXPECT_TRUE(disk.RemoveTree(dir).ok());
 }
 
 TEST(PosixDisk, ErrorsOfTheDeviceAndOfAFullDiskAreToldApart) {

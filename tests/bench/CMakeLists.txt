@@ -3,7 +3,6 @@ flotilla_test(bench
     ack_gaps_test.cc
     deliveries_test.cc
     latency_histogram_test.cc
-    machine_halts_test.cc
     workload_test.cc
   DEPS
     flotilla::bench_load)

@@ -23,7 +23,7 @@ def test_missing_changed_and_surplus_keys_count_as_lost(tmp_path):
     with LocalCluster(plan(tmp_path, 1), ["--log.segment-size=4MiB"]) as cluster:
         def load(*arguments):
             output = subprocess.check_output(
-                [PROGRAMS / "scale_load", *arguments, "--keys=101",
+                [PROGRAMS / "load_generator", "--scale", *arguments, "--keys=101",
                  f"--endpoints={cluster.endpoints[0]}"], timeout=60)
             return json.loads(output.splitlines()[-1])
 

@@ -1,5 +1,5 @@
 // The output and the refusals of watch, lease, lock and observe. Signals, pipes and child processes
-// are in tests/integration/clients/test_cli_coordination.py.
+// are in tests/integration/cli/test_cli_coordination.py.
 #include <string>
 #include <utility>
 #include <vector>

@@ -15,11 +15,11 @@ namespace {
 class CliLoginTest : public CliTest {
  protected:
   CliLoginTest() {
-    std::filesystem::create_directories(folder_);
-    std::ofstream(folder_ + "/client-ada.crt") << "a certificate";
+    std::filesystem::create_directories(dir_);
+    std::ofstream(dir_ + "/client-ada.crt") << "a certificate";
     std::ofstream(secret_file_) << "from-file\n";
   }
-  ~CliLoginTest() override { std::filesystem::remove_all(folder_); }
+  ~CliLoginTest() override { std::filesystem::remove_all(dir_); }
 
   // Returns what the client logs in with, while FLOTILLA_TOKEN is "inherited".
   std::string LoginOf(Credentials environment, std::vector<std::string> options) {
@@ -33,28 +33,27 @@ class CliLoginTest : public CliTest {
     return password_.empty() ? "certificate" : "password " + password_;
   }
 
-  const std::string folder_ = ::testing::TempDir() + "/login_" +
-                              ::testing::UnitTest::GetInstance()->current_test_info()->name();
-  const std::string secret_file_ = folder_ + "/secret";
+  const std::string dir_ = ::testing::TempDir() + "/login_" +
+                           ::testing::UnitTest::GetInstance()->current_test_info()->name();
+  const std::string secret_file_ = dir_ + "/secret";
   std::string err_;
 };
 
 TEST_F(CliLoginTest, OptionsWinOverATokenInTheEnvironment) {
   EXPECT_EQ(LoginOf({.password = "p"}, {"--user", "ada"}), "password p");
-  EXPECT_EQ(LoginOf({.certs_folder = folder_}, {"--user", "ada"}), "certificate");
+  EXPECT_EQ(LoginOf({.certs_folder = dir_}, {"--user", "ada"}), "certificate");
   EXPECT_EQ(LoginOf({}, {"--user", "bob", "--cert-file", "c"}), "certificate");
   EXPECT_EQ(LoginOf({.user = "ada"}, {"--password-file", secret_file_}), "password from-file");
   EXPECT_EQ(LoginOf({.user = "bob"}, {"--user", "ada", "--password-file", secret_file_}),
             "password from-file");
-  EXPECT_EQ(
-      LoginOf({.certs_folder = folder_, .user = "bob", .password = "of-bob"}, {"--user", "ada"}),
-      "certificate");
+  EXPECT_EQ(LoginOf({.certs_folder = dir_, .user = "bob", .password = "of-bob"}, {"--user", "ada"}),
+            "certificate");
   EXPECT_EQ(err_, "");
 }
 
 TEST_F(CliLoginTest, ATokenWinsAmongEquals) {
   EXPECT_EQ(LoginOf({.user = "ada", .password = "p"}, {}), "token inherited");
-  EXPECT_EQ(LoginOf({.user = "ada"}, {"--certs", folder_}), "token inherited");
+  EXPECT_EQ(LoginOf({.user = "ada"}, {"--certs", dir_}), "token inherited");
   EXPECT_EQ(err_, "");
   EXPECT_EQ(LoginOf({.password = "p"}, {"--user", "ada", "--token-file", secret_file_}),
             "token from-file");
@@ -62,11 +61,8 @@ TEST_F(CliLoginTest, ATokenWinsAmongEquals) {
 }
 
 TEST_F(CliLoginTest, AUserWithNothingElseKeepsTheTokenAndIsWarned) {
-  for (const Credentials& environment :
-       std::vector<Credentials>{{},
-                                {.certs_folder = folder_},
-                                {.cert_file = "c"},
-                                {.user = "ada", .password = "of-ada"}}) {
+  for (const Credentials& environment : std::vector<Credentials>{
+           {}, {.certs_folder = dir_}, {.cert_file = "c"}, {.user = "ada", .password = "of-ada"}}) {
     EXPECT_EQ(LoginOf(environment, {"--user", "bob"}), "token inherited");
     EXPECT_EQ(err_,
               "warning: logging in with FLOTILLA_TOKEN, because --user bob has no password or "

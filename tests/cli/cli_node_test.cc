@@ -159,7 +159,7 @@ class CliNodeTest : public ::testing::Test {
   std::function<bool()> on_pause_ = [] { return false; };
 };
 
-TEST_F(CliNodeTest, ListShowsWhatTheDirectoryKnows) {
+TEST_F(CliNodeTest, ListShowsWhatTheMetadataKnows) {
   ListedNode dead;
   dead.node_id = 2;
   dead.weight = 1;

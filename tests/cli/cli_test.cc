@@ -332,8 +332,8 @@ TEST_F(CliTest, NumbersAreDecimalAndFit) {
 TEST_F(CliTest, InputThatCannotBeReadIsAnError) {
   for (const std::vector<std::string>& args : std::vector<std::vector<std::string>>{
            {"put", "k"}, {"append", "k"}, {"cas", "k", "--if-absent"}, {"txn"}}) {
-    std::ifstream folder(::testing::TempDir());
-    const Ran ran = RunOn(folder, args);
+    std::ifstream dir(::testing::TempDir());
+    const Ran ran = RunOn(dir, args);
     EXPECT_EQ(ran.code, 2);
     EXPECT_THAT(ran.err, HasSubstr("standard input cannot be read"));
   }
@@ -348,13 +348,13 @@ TEST_F(CliTest, AValueFromInputIsReadUpToTheLargestThatIsTaken) {
   EXPECT_THAT(ran.err, HasSubstr("standard input is longer than the limit of 8388608 bytes"));
 }
 
-TEST_F(CliTest, AFolderWithoutALogIsAnError) {
-  const std::filesystem::path folder = ::testing::TempDir() + "/no_log";
-  std::filesystem::create_directories(folder);
-  const Ran ran = Run({"debug", "wal", "dump", folder.string()});
+TEST_F(CliTest, ADirWithoutALogIsAnError) {
+  const std::filesystem::path dir = ::testing::TempDir() + "/no_log";
+  std::filesystem::create_directories(dir);
+  const Ran ran = Run({"debug", "wal", "dump", dir.string()});
   EXPECT_EQ(ran.code, 2);
   EXPECT_THAT(ran.err, HasSubstr("contains no log segments"));
-  EXPECT_THAT(ran.err, HasSubstr(folder.string() + "/log"));
+  EXPECT_THAT(ran.err, HasSubstr(dir.string() + "/log"));
 }
 
 TEST_F(CliTest, ATransactionMayComeFromWindows) {
@@ -404,7 +404,7 @@ TEST_F(CliTest, ClusterStatusShowsNodesAndWhatIsWrong) {
   EXPECT_THAT(Run({"cluster", "status", "-o", "json"}).out, StartsWith("{\"healthy\":true,"));
 }
 
-TEST_F(CliTest, DebugWalDumpReportsAFolderThatIsNotThere) {
+TEST_F(CliTest, DebugWalDumpReportsADirThatIsNotThere) {
   const Ran ran = Run({"debug", "wal", "dump", "/does/not/exist"});
   EXPECT_EQ(ran.code, 3);
   EXPECT_THAT(ran.err, StartsWith("error: debug wal dump /does/not/exist: NOT_FOUND\n"));

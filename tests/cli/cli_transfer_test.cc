@@ -1,4 +1,4 @@
-// Import and export on a store in memory. tests/integration/test_import.py has the forms of files.
+// Import and export on a store in memory. tests/integration/cli/test_import.py has the file forms.
 #include "base/random.h"
 #include "tests/cli/cli_fixture.h"
 #include <gmock/gmock.h>

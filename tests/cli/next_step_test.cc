@@ -1,5 +1,5 @@
 // The hints for failures that a test cannot easily cause on real nodes.
-// tests/integration/test_cli.py checks the others against the real messages.
+// tests/integration/cli/test_cli.py checks the others against the real messages.
 #include "cli/io/next_step.h"
 
 #include <gmock/gmock.h>

@@ -1,35 +1,35 @@
 flotilla_test(client
   SOURCES
-    cluster_admin_test.cc
-    cluster_health_test.cc
-    coordination_contract.h
-    coordination_contract_await.cc
-    coordination_contract_leases.cc
-    coordination_contract_watches.cc
-    coordination_manual_test.cc
-    core_fan_out_test.cc
-    core_fixture.h
-    core_lease_test.cc
-    core_mismatch_test.cc
-    core_parts_test.cc
-    core_random_test.cc
-    core_search_test.cc
-    core_session_test.cc
-    core_test.cc
-    core_txn_test.cc
-    core_zone_test.cc
+    admin/cluster_admin_test.cc
+    admin/cluster_health_test.cc
+    contract/coordination_contract.h
+    contract/coordination_contract_await.cc
+    contract/coordination_contract_leases.cc
+    contract/coordination_contract_watches.cc
+    coordination/coordination_manual_test.cc
+    core/core_fan_out_test.cc
+    core/core_fixture.h
+    core/core_lease_test.cc
+    core/core_mismatch_test.cc
+    core/core_parts_test.cc
+    core/core_random_test.cc
+    core/core_search_test.cc
+    core/core_session_test.cc
+    core/core_test.cc
+    core/core_txn_test.cc
+    core/core_zone_test.cc
     endpoints_test.cc
-    fake_cluster.cc
-    fake_cluster.h
-    fake_cluster_ranges.cc
-    fake_kv_client_test.cc
+    core/fake_cluster.cc
+    core/fake_cluster.h
+    core/fake_cluster_ranges.cc
+    contract/fake_kv_client_test.cc
     future_test.cc
-    kv_client_contract.cc
-    kv_client_contract.h
-    kv_client_contract_conditions.cc
-    kv_client_contract_transactions.cc
-    lease_keeper_test.cc
-    resuming_watch_test.cc
+    contract/kv_client_contract.cc
+    contract/kv_client_contract.h
+    contract/kv_client_contract_conditions.cc
+    contract/kv_client_contract_transactions.cc
+    coordination/lease_keeper_test.cc
+    coordination/resuming_watch_test.cc
     status_test.cc
     transact_test.cc
     virtual_time.cc
@@ -49,13 +49,13 @@ flotilla_test(client_grpc
     event_loop_test.cc
     fake_server.cc
     fake_server.h
-    kv_client_contract.cc
-    kv_client_contract.h
-    kv_client_contract_conditions.cc
-    kv_client_contract_transactions.cc
-    kv_client_contract_test.cc
+    contract/kv_client_contract.cc
+    contract/kv_client_contract.h
+    contract/kv_client_contract_conditions.cc
+    contract/kv_client_contract_transactions.cc
+    contract/kv_client_contract_test.cc
     login_test.cc
-    watch_channel_test.cc
+    coordination/watch_channel_test.cc
   DEPS
     flotilla::client
     flotilla::proto_cluster_service

@@ -1,8 +1,14 @@
 // The library as programs use it: threads, time, and nodes that are not there.
 #include "flotilla/client.h"
 
+#include <netinet/in.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
 #include <chrono>
 #include <memory>
+#include <string>
+#include <string_view>
 #include <thread>
 #include <vector>
 
@@ -150,6 +156,39 @@ TEST(Client, DestructionIsBoundedAndEndsTheCallsUnderWay) {
   EXPECT_EQ(chained.get(), reason::kClientClosed);
 }
 
+// gRPC cannot cancel a write that a full socket has blocked.
+TEST(Client, DestructionDoesNotWaitForABlockedWrite) {
+  const int listener = ::socket(AF_INET, SOCK_STREAM, 0);
+  sockaddr_in address{};
+  address.sin_family = AF_INET;
+  address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
+  socklen_t size = sizeof(address);
+  ASSERT_EQ(::bind(listener, reinterpret_cast<sockaddr*>(&address), size), 0);
+  ASSERT_EQ(::listen(listener, 1), 0);
+  ASSERT_EQ(::getsockname(listener, reinterpret_cast<sockaddr*>(&address), &size), 0);
+  ClientOptions options;
+  options.timeout = std::chrono::hours(1);
+  auto client = *Client::Connect("127.0.0.1:" + std::to_string(ntohs(address.sin_port)), options);
+  auto watch = client->Watch(std::string(12 << 20, 'k'));
+
+  // The node opens HTTP/2's windows to 1 GiB (SETTINGS, WINDOW_UPDATE), and stops reading.
+  constexpr std::string_view kFrames(
+      "\0\0\6\4\0\0\0\0\0\0\4\x40\0\0\0\0\0\4\x08\0\0\0\0\0\x40\0\0\0", 28);
+  std::string head(16 << 10, '\0');
+  int node = -1;
+  do {  // on a slow machine, the client may give up a connection before it writes
+    if (node >= 0) ::close(node);
+    node = ::accept(listener, nullptr, nullptr);
+    ASSERT_GE(node, 0);
+  } while (::send(node, kFrames.data(), kFrames.size(), MSG_NOSIGNAL) < 0 ||
+           ::recv(node, head.data(), head.size(), MSG_WAITALL) < std::ssize(head));
+  const auto start = steady_clock::now();
+  client.reset();
+  EXPECT_LT(steady_clock::now() - start, seconds(1));
+  ::close(node);
+  ::close(listener);
+}
+
 TEST(Client, AContinuationThatCallsAgainWhileTheClientClosesIsAnswered) {
   FakeServer server;
   auto client = *Client::Connect(server.endpoint());
@@ -221,7 +260,7 @@ TEST(Client, DescribesTheClusterWithTheNodesThatDoNotAnswer) {
   EXPECT_EQ(status.nodes[0].replicas.at(0).role, "leader");
   EXPECT_FALSE(status.nodes[1].status.ok());
   EXPECT_FALSE(status.healthy());
-  // A founder that was replaced and is gone for good stays in every node's folder.
+  // An initial node that was replaced and is gone for good stays in every node's directory.
   ClusterStatus replaced = status;
   replaced.nodes[0].replicas[0].voters = {1};
   EXPECT_TRUE(replaced.healthy());

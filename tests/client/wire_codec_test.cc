@@ -109,7 +109,7 @@ TEST(WireCodec, ThatAWriteIsNoFirstTryIsSaidByThoseFewThatAreNone) {
 
 TEST(WireCodec, AnyVersionIsNotTakenForThatOfTheMessage) {
   const Operation put = Put{"k", "v"};
-  const Operation scan = Scan{.slots = sharding::Arc{sharding::Slot{3}, sharding::Slot{9}}};
+  const Operation scan = Scan{.slots = sharding::SlotRange{sharding::Slot{3}, sharding::Slot{9}}};
   OutgoingOperation any_version = Outgoing(1, scan);
   any_version.shard_version = 0;
   v1::PipelineRequest message;
@@ -131,15 +131,15 @@ TEST(WireCodec, APageSaysWhatItIsOf) {
     v1::PipelineResult copy = message;
     return std::get<ShardPage>(std::get<Result>(DecodeReply(copy).outcome));
   };
-  EXPECT_EQ(page().arc, std::nullopt);
+  EXPECT_EQ(page().slot_range, std::nullopt);
   EXPECT_EQ(page().resume_key, "b");
   EXPECT_EQ(page().lag, milliseconds(7));
   scan.mutable_state()->mutable_slots()->set_first_slot(5);
-  EXPECT_EQ(page().arc, std::nullopt) << "they end before they begin";
+  EXPECT_EQ(page().slot_range, std::nullopt) << "they end before they begin";
   scan.mutable_state()->mutable_slots()->set_last_slot(16384);
-  EXPECT_EQ(page().arc, std::nullopt) << "of another ring";
+  EXPECT_EQ(page().slot_range, std::nullopt) << "of another ring";
   scan.mutable_state()->mutable_slots()->set_last_slot(16383);
-  EXPECT_EQ(page().arc, (sharding::Arc{sharding::Slot{5}, sharding::Slot{16383}}));
+  EXPECT_EQ(page().slot_range, (sharding::SlotRange{sharding::Slot{5}, sharding::Slot{16383}}));
 }
 
 TEST(WireCodec, ATimeoutIsNeverRoundedToTheServersDefault) {

@@ -1,4 +1,4 @@
-"""Runs the commands of the manual and compares their output. Usage: scripts/docs-test
+"""Runs the commands of the manual and compares their output. Usage: make docs-test
 
 A page's ```console blocks run in order, on a terminal; ```sh blocks are only listed.
 

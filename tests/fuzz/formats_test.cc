@@ -6,13 +6,13 @@
 #include "base/crc32c.h"
 #include "base/status_macros.h"
 #include "kv/command.h"
-#include "kv/directory/operation_record.h"
+#include "kv/metadata/operation_record.h"
 #include "kv/read.h"
 #include "kv/result.h"
 #include "kv/rows/rows.h"
 #include "node/peer/address_codec.h"
 #include "node/peer/envelope.h"
-#include "node/state/data_folder.h"
+#include "node/state/data_dir.h"
 #include "raft/message_codec.h"
 #include "sharding/node_record.h"
 #include "sharding/page_token.h"
@@ -219,9 +219,8 @@ std::unique_ptr<File> WriteLog(storage::LogRig& rig) {
 bool RecoversWith(uint64_t offset, std::string_view bytes) {
   storage::LogRig rig;
   EXPECT_TRUE(WriteLog(rig)->Write(offset, bytes).ok());
-  storage::DumpLog(rig.disk(), rig.options().folder, storage::DumpFormat::kJson,
-                   [](std::string_view) {})
-      .IgnoreError();
+  storage::DumpLog(rig.disk(), rig.options().dir, storage::DumpFormat::kJson, [](std::string_view) {
+  }).IgnoreError();
   return rig.Open().ok();
 }
 

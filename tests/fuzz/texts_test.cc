@@ -11,12 +11,12 @@
 #include "cli/records/input_form.h"
 #include "cli/records/record_writer.h"
 #include "client/endpoints.h"
-#include "server/access/auth_context.h"
 #include "server/config/configuration.h"
 #include "server/config/settings.h"
-#include "server/config/value_text.h"
-#include "server/http/http_body.h"
-#include "server/http/http_message.h"
+#include "server/core/access/auth_context.h"
+#include "server/core/codec/value_text.h"
+#include "server/core/http/http_message.h"
+#include "server/network/http/http_body.h"
 #include "tests/fuzz/driver.h"
 #include <gtest/gtest-spi.h>
 #include <gtest/gtest.h>

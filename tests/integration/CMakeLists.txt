@@ -13,16 +13,20 @@ endforeach()
 # This one compiles the client on every core.
 set_tests_properties(integration/dependency PROPERTIES RUN_SERIAL ON TIMEOUT 900)
 
-# The C++ client against the same nodes.
+# The C++ client against the same nodes. The shared main would remove its endpoints.
 add_executable(client_integration_test
-  client_test.cc ../client/kv_client_contract.cc ../client/kv_client_contract_conditions.cc
-  ../client/kv_client_contract_transactions.cc ../client/coordination_contract_await.cc
-  ../client/coordination_contract_leases.cc ../client/coordination_contract_watches.cc)
-target_link_libraries(client_integration_test PRIVATE flotilla::client flotilla::test_main)
+  clients/client_test.cc
+  ../client/contract/kv_client_contract.cc
+  ../client/contract/kv_client_contract_conditions.cc
+  ../client/contract/kv_client_contract_transactions.cc
+  ../client/contract/coordination_contract_await.cc
+  ../client/contract/coordination_contract_leases.cc
+  ../client/contract/coordination_contract_watches.cc)
+target_link_libraries(client_integration_test PRIVATE flotilla::client GTest::gmock_main)
 target_compile_options(client_integration_test PRIVATE -O0)
 set_target_properties(client_integration_test PROPERTIES UNITY_BUILD ${FLOTILLA_UNITY})
 
-add_executable(hiredis_counter hiredis_counter.cc)
+add_executable(hiredis_counter redis/hiredis_counter.cc)
 target_link_libraries(hiredis_counter PRIVATE hiredis)
 
 # All programs that these tests run or inspect.

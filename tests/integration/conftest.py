@@ -3,7 +3,6 @@
 Clusters have three nodes, 16 shards and a balancer. A test that needs anything else asks for it.
 """
 
-import os
 import pathlib
 
 import pytest
@@ -13,13 +12,6 @@ from chaos.clusters.grpc_cluster import GrpcCluster
 from chaos.clusters.node import Node
 from resp import Wire, add_redis_ports
 from shell import Shell
-
-
-def pytest_configure() -> None:
-    """Keeps Python's gRPC and HTTP clients from sending loopback traffic to a proxy."""
-    for name in list(os.environ):
-        if name.lower().endswith("_proxy"):
-            del os.environ[name]
 
 
 def pytest_addoption(parser):

@@ -4,7 +4,7 @@ flotilla_test(kv
     codec_test.cc
     definition_test.cc
     digest_test.cc
-    directory_test.cc
+    metadata_test.cc
     entry_budget_test.cc
     expiry_test.cc
     fair_shares_test.cc

@@ -11,14 +11,14 @@ namespace flotilla::kv {
 namespace {
 
 // The slot of "b" is 3300, and that of "a" is 15495.
-AppliedState LowerHalfOfTheRing() {
+AppliedState LowerHalfOfTheSlots() {
   AppliedState state = NewShardState();
-  state.descriptor.arc.last = sharding::Slot{8191};
+  state.descriptor.slot_range.last = sharding::Slot{8191};
   return state;
 }
 
 TEST(AddressedCommands, OnlyTheOwnerOfAKeyOpensASessionForIt) {
-  TestShard shard(LowerHalfOfTheRing());
+  TestShard shard(LowerHalfOfTheSlots());
   EXPECT_EQ(shard.Do(OpenSession{"a"}).code, ResultCode::kWrongShard);
   EXPECT_TRUE(DecodeSessionToken(shard.Do(OpenSession{"b"}).session_token).ok());
   EXPECT_EQ(shard.Do(OpenSession{std::string(5000, 'k')}).code, ResultCode::kInvalid);
@@ -32,13 +32,13 @@ TEST(AddressedCommands, ASessionOfAnotherShardIsNotCalledExpired) {
 }
 
 TEST(AddressedCommands, OnlyTheOwnerOfASlotDeletesARangeForIt) {
-  TestShard shard(LowerHalfOfTheRing());
+  TestShard shard(LowerHalfOfTheSlots());
   shard.Do(Put{"b", "v"});
   EXPECT_EQ(shard.Do(DeleteRange{.limit = 9, .slot = sharding::Slot{8192}}).code,
             ResultCode::kWrongShard);
   const CommandResult page = shard.Do(DeleteRange{.limit = 9, .slot = sharding::Slot{8191}});
   EXPECT_EQ(page.deleted, 1U);
-  EXPECT_EQ(page.arc, shard.applied().descriptor.arc);
+  EXPECT_EQ(page.slot_range, shard.applied().descriptor.slot_range);
 }
 
 TEST(AddressedCommands, ARetryGetsTheRowThatTheFirstAttemptRead) {

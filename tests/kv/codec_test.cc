@@ -61,7 +61,7 @@ AppliedState GoldenState() {
   state.configuration.next_replica_id = ReplicaId(5);
   state.configuration_index = LogIndex(17);
   state.descriptor = {
-      .shard = ShardId(7), .arc = {sharding::Slot{1}, sharding::Slot{8191}}, .version = 3};
+      .shard = ShardId(7), .slot_range = {sharding::Slot{1}, sharding::Slot{8191}}, .version = 3};
   state.limits.max_key_bytes = 1000;
   state.session_limits.max_sessions = 77;
   return state;
@@ -71,10 +71,10 @@ AppliedState GoldenStateAfterSplits() {
   AppliedState state = GoldenState();
   state.origins = {{.parent = ShardId(3), .split = LogIndex(900)},
                    {.parent = ShardId(1), .split = LogIndex(40)}};
-  state.last_split = {
-      .index = LogIndex(1000),
-      .child = {
-          .shard = ShardId(8), .arc = {sharding::Slot{8192}, sharding::Slot{9000}}, .version = 3}};
+  state.last_split = {.index = LogIndex(1000),
+                      .child = {.shard = ShardId(8),
+                                .slot_range = {sharding::Slot{8192}, sharding::Slot{9000}},
+                                .version = 3}};
   state.sweep_from = "row key";
   state.owned_bytes_max = 300'000;
   return state;
@@ -109,7 +109,7 @@ ReadResult GoldenReadResult() {
 
 ReadResult GoldenReadResultOfScan() {
   ReadResult result = GoldenReadResult();
-  result.arc = {sharding::Slot{1}, sharding::Slot{8191}};
+  result.slot_range = {sharding::Slot{1}, sharding::Slot{8191}};
   return result;
 }
 
@@ -226,21 +226,21 @@ std::vector<Codec> ExpiryAndRedisCodecs() {
            .golden = EncodeEntryPayload(WallTime(), {"c"}, {5, 60, MajorityTime{7, 9}}),
            .recode = RecodeEntryPayload,
            .newest_version = 4,
-           .folder = "clock/"},
+           .dir = "clock/"},
           {.name = "applied_row_with_last_tick",
            .golden = EncodeAppliedRow({.expiry = {1, 2, 3, 4, 5, {Term(6), 7, 8}}}),
            .recode = RecodeAppliedRow,
            .newest_version = 7,
-           .folder = "clock/"},
+           .dir = "clock/"},
           {.name = "applied_row_with_leftovers",
            .golden = EncodeAppliedRow({.expiry = {1, 2, 3, 4, 5, {Term(6), 7, 8}, true, 2}}),
            .recode = RecodeAppliedRow,
            .newest_version = 7,
-           .folder = "leftovers/"},
+           .dir = "leftovers/"},
           {.name = "reap_with_checks",
            .golden = EncodeCommand({.operation = Reap{64, 128}}),
            .recode = Recode<DecodeCommand, EncodeCommand>,
-           .folder = "leftovers/"},
+           .dir = "leftovers/"},
           {.name = "expiring_hash_row",
            .golden = EncodeDataRow({9, 8, EncodeHashHead({1, 2, 3, 4}), {5, 6}, true}),
            .recode = Recode<DecodeDataRow, EncodeDataRow>,
@@ -265,11 +265,11 @@ std::vector<Codec> RestoreCodecs() {
            .golden = EncodeShardRow(state),
            .recode = RecodeShardRow,
            .newest_version = 3,
-           .folder = "backup/"},
+           .dir = "backup/"},
           {.name = "restore_page",
            .golden = EncodeCommand({.operation = page}),
            .recode = Recode<DecodeCommand, EncodeCommand>,
-           .folder = "backup/"}};
+           .dir = "backup/"}};
 }
 
 std::vector<Codec> Version3Codecs() {
@@ -277,7 +277,7 @@ std::vector<Codec> Version3Codecs() {
     return Codec{.name = std::move(name),
                  .golden = EncodeCommand({.operation = std::move(operation)}),
                  .recode = Recode<DecodeCommand, EncodeCommand>,
-                 .folder = "operations/"};
+                 .dir = "operations/"};
   };
   using enum Condition::Kind;
   const Txn txn{
@@ -294,7 +294,7 @@ std::vector<Codec> Version3Codecs() {
           {.name = "result_with_row",
            .golden = EncodeResult({.nested = {{.version = 9, .rows = {Row{"k", "v", 9, 8, 6}}}}}),
            .recode = Recode<DecodeResult, EncodeResult>,
-           .folder = "operations/"}};
+           .dir = "operations/"}};
 }
 
 std::vector<Codec> CoordinationCodecs() {
@@ -335,7 +335,7 @@ std::vector<Codec> CoordinationCodecs() {
        .golden = EncodeAppliedRow({.expiry = {.leases = 1}, .history = {2, 3, 4, 5}}),
        .recode = RecodeAppliedRow,
        .newest_version = 7}};
-  for (Codec& codec : codecs) codec.folder = "coordination/";
+  for (Codec& codec : codecs) codec.dir = "coordination/";
   return codecs;
 }
 
@@ -502,7 +502,7 @@ TEST(ReadCodec, GivesBackEveryField) {
             GoldenReadResultOfScan());
   const ScanPage of_slots = std::get<ScanPage>(
       DecodeReadRequest(EncodeReadRequest(GoldenReadRequestOfSlots())).value().operation);
-  EXPECT_EQ(of_slots.slots, (sharding::Arc{sharding::Slot{1}, sharding::Slot{8191}}));
+  EXPECT_EQ(of_slots.slots, (sharding::SlotRange{sharding::Slot{1}, sharding::Slot{8191}}));
   const ScanPage page = std::get<ScanPage>(
       DecodeReadRequest(EncodeReadRequest(GoldenReadRequest())).value().operation);
   EXPECT_EQ(page.from, "a");

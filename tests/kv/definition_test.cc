@@ -11,10 +11,10 @@
 #include <vector>
 
 #include "base/coding.h"
+#include "base/field_codec.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "kv/command.h"
-#include "kv/commands/field_codec.h"
 #include "kv/read.h"
 
 namespace flotilla::kv {
@@ -68,6 +68,7 @@ struct Truncate {
 
   static constexpr std::string_view kName = "truncate";
   static constexpr Role kRole = Role::kData;
+  static constexpr Handling kHandling{};
   static constexpr Tag kTags[] = {{.number = 46, .since = 4}};
   static void Fields(auto& self, auto& codec) { codec(self.key, self.size); }
   void ListKeys(KeyVisitor use) const { use({Access::kReadWrite, key}); }
@@ -144,22 +145,22 @@ TEST(Definition, AReadOfManyEmptyWordsCountsTheirMemory) {
   EXPECT_GT(read.ByteSize(), 900'000 * sizeof(std::string));
 }
 
-TEST(Definition, ASummaryTellsTheSlotAndWhetherSpaceIsNeeded) {
-  const auto summarize = [](Operation operation) {
-    return Summarize(EncodeCommand({.operation = std::move(operation)}));
+TEST(Definition, AnEncodedCommandTellsItsSlotAndWhetherSpaceIsNeeded) {
+  const auto encode = [](Operation operation) {
+    return EncodeCommand({.operation = std::move(operation)});
   };
-  EXPECT_EQ(summarize(Put{"k"}).slot, sharding::SlotOf("k"));
-  EXPECT_EQ(summarize(DeleteRange{"k"}).slot, std::nullopt);
+  EXPECT_EQ(LazyCommand(encode(Put{"k"})).Slot(), sharding::SlotOf("k"));
+  EXPECT_EQ(LazyCommand(encode(DeleteRange{"k"})).Slot(), std::nullopt);
   for (const Operation& operation : {Operation(Put{"k"}), Operation(RestorePage())}) {
-    EXPECT_TRUE(summarize(operation).needs_space) << operation.index();
+    EXPECT_TRUE(LazyCommand(encode(operation)).NeedsSpace()) << operation.index();
   }
   for (const Operation& operation :
        std::vector<Operation>{Delete{"k"}, DeleteRange(), OpenSession(), KeepAlive()}) {
-    EXPECT_FALSE(summarize(operation).needs_space) << operation.index();
+    EXPECT_FALSE(LazyCommand(encode(operation)).NeedsSpace()) << operation.index();
   }
-  EXPECT_TRUE(Summarize("malformed").needs_space);
-  EXPECT_FALSE(
-      Summarize(EncodeCommand({.keyspace = kSystemKeyspace, .operation = Put{"k"}})).needs_space);
+  EXPECT_TRUE(LazyCommand("malformed").NeedsSpace());
+  EXPECT_FALSE(LazyCommand(EncodeCommand({.keyspace = kSystemKeyspace, .operation = Put{"k"}}))
+                   .NeedsSpace());
 }
 
 }  // namespace

@@ -12,7 +12,7 @@ namespace flotilla::kv {
 namespace {
 
 constexpr size_t kLarge = 1'000'000;
-constexpr size_t kLargeValuesInBudget = EntryBudget::kMaxBytes / kLarge + 1;
+const size_t kLargeValuesInBudget = EntryBudget::kMaxBytes / kLarge + 1;
 
 // What one Apply made.
 struct Outcome {

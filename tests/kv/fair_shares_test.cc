@@ -6,17 +6,17 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/fair_share.h"
+#include "base/field_codec.h"
 #include "base/random.h"
 #include "gtest/gtest.h"
 #include "kv/apply/txn_steps.h"
 #include "kv/cluster_version.h"
-#include "kv/commands/field_codec.h"
-#include "kv/redis/shortening.h"
+#include "kv/redis/rewritten_bytes.h"
 #include "kv/rows/kept_ranges.h"
 #include "kv/rows/leases.h"
 #include "tests/kv/shard_fixture.h"
 #include "tests/support/golden_file.h"
-#include "tests/support/ring_halves.h"
+#include "tests/support/slot_halves.h"
 
 namespace flotilla::kv {
 namespace {
@@ -31,7 +31,7 @@ class FairShares : public testing::Test {
   }
   void ResetToSlots(uint16_t count) {
     AppliedState state = NewShardState();
-    state.descriptor.arc.last.value = count - 1;
+    state.descriptor.slot_range.last.value = count - 1;
     Reset(state);
   }
   CommandResult As(const std::string& user, Operation operation) {
@@ -240,9 +240,10 @@ TEST_F(FairShares, ATrimmedChangeOfAStuckTransactionIsDeliveredOnlyIfThatCommits
     const uint64_t start = As("", KeepHistory{"{b}q", "{b}r"}).version;
     As("", KeepHistory{"{b}a", "{b}b"});
     const TxnId id{.home = sharding::SlotOf(tests::Upper()), .number = 1};
-    const CommandResult prepared = As("", PrepareTxn{.id = id,
-                                                     .slots = shard_.applied().descriptor.arc,
-                                                     .body = {.operations = {Put{"{b}q"}}}});
+    const CommandResult prepared =
+        As("", PrepareTxn{.id = id,
+                          .slots = shard_.applied().descriptor.slot_range,
+                          .body = {.operations = {Put{"{b}q"}}}});
     As("", RecordIntents{id});
     Flood("{b}a");
     const ReadChanges read{.from = "{b}q", .to = "{b}r", .after = start, .max_bytes = 200};
@@ -257,9 +258,9 @@ TEST_F(FairShares, ATrimmedChangeOfAStuckTransactionIsDeliveredOnlyIfThatCommits
 TEST_F(FairShares, AReadBesideADeleteCountsAgainstTheRoomOfAFullDisk) {
   shard_.Do(Put{"{t}large", std::string(100'000, 'v')});
   const redis::Call call{.commands = {{"get", "{t}large"}, {"del", "{t}other"}}};
-  const ReadResult trial = shard_.Read({.operation = redis::ReadOfExpiries(call, 1)});
+  const ReadResult trial = shard_.Read({.operation = redis::TrialReadFor(call, 1)});
   const std::vector<redis::Reply> replies = {trial.rows.at(0)->value};
-  EXPECT_GT(redis::BytesToShorten(call, replies, 1), 100'000U);
+  EXPECT_GT(redis::BytesRewrittenBy(call, replies, 1), 100'000U);
 }
 
 TEST_F(FairShares, AHistoryIsCompleteOrCompactedAndRestartsChangeNothing) {

@@ -25,9 +25,9 @@ struct Codec {
   uint8_t newest_version = 1;
   // Formats whose last field is whatever is left cannot tell when that is cut.
   bool open_ended = false;
-  std::string folder;  // within tests/golden
+  std::string dir;  // within tests/golden
 
-  std::string ReadGolden() const { return tests::ReadGoldenFile(folder + "kv_" + name + ".hex"); }
+  std::string ReadGolden() const { return tests::ReadGoldenFile(dir + "kv_" + name + ".hex"); }
 };
 
 template <auto kDecode, auto kEncode>

@@ -10,7 +10,7 @@
 #include "gtest/gtest.h"
 #include "kv/rows/kept_ranges.h"
 #include "tests/kv/shard_fixture.h"
-#include "tests/support/ring_halves.h"
+#include "tests/support/slot_halves.h"
 
 namespace flotilla::kv {
 namespace {

@@ -8,7 +8,7 @@
 #include "gtest/gtest.h"
 #include "kv/rows/lease_cache.h"
 #include "tests/kv/shard_fixture.h"
-#include "tests/support/ring_halves.h"
+#include "tests/support/slot_halves.h"
 
 namespace flotilla::kv {
 namespace {

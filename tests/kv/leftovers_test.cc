@@ -177,7 +177,7 @@ TEST_F(LeftoversTest, ARestoreWaitsUntilAReplacedHashIsGone) {
   RestorePage begin;
   begin.id = 1;
   begin.step = RestorePage::Step::kBegin;
-  begin.arc = shard_.applied().descriptor.arc;
+  begin.slot_range = shard_.applied().descriptor.slot_range;
   EXPECT_EQ(shard_.Do(begin).code, ResultCode::kCompareFailed);
   Search();
   EXPECT_EQ(shard_.Do(begin).code, ResultCode::kOk);

@@ -187,12 +187,12 @@ TEST_F(TxnLocks, AViewRunsRedisReadsOfItsOwnKeysByTheClockOfItsHold) {
   other_.Do(Reap{.rows = 10});
   const std::shared_ptr<const ViewToPin> view = Release(hold).view_to_pin;
   ASSERT_NE(view, nullptr);
-  const auto run = [&](const redis::Words& words, sharding::Arc slots = kUpperHalf) {
+  const auto run = [&](const redis::Words& words, sharding::SlotRange slots = kUpperHalf) {
     const ScanView scan{7, {.slots = slots}, redis::ReadCall{{.commands = {words}}}};
     return ExecuteRead(other_.state(), view->as_of, {.operation = scan, .ignores_locks = true});
   };
   EXPECT_EQ(run({"hvals", hash})->rows.at(0)->value, "*1\r\n$1\r\nv\r\n");
-  EXPECT_TRUE(run({"hvals", a_}, sharding::Arc())->wrong_shard);
+  EXPECT_TRUE(run({"hvals", a_}, sharding::SlotRange())->wrong_shard);
   EXPECT_TRUE(absl::IsInvalidArgument(run({"hvals", a_}).status()));
   EXPECT_TRUE(absl::IsInvalidArgument(run({"hdel", hash, "f"}).status()));
 }

@@ -101,7 +101,7 @@ bool Model::Owns(const Command& command) const {
   if (const auto* range = std::get_if<DeleteRange>(&command.operation)) {
     return range->shard_version == 0 || range->shard_version == state_.descriptor.version;
   }
-  return state_.descriptor.arc.Contains(*SlotOf(command));
+  return state_.descriptor.slot_range.Contains(*SlotOf(command));
 }
 
 CommandResult Model::Execute(const Command& command) {
@@ -187,7 +187,7 @@ CommandResult Model::ExecuteAll(const std::vector<SimpleOperation>& operations) 
 
 CommandResult Model::Execute(const DeleteRange& range) {
   CommandResult result;
-  result.arc = state_.descriptor.arc;
+  result.slot_range = state_.descriptor.slot_range;
   for (auto row = rows_.lower_bound(range.from); row != rows_.end();) {
     if (!range.to.empty() && row->first >= range.to) break;
     if (result.deleted == range.limit) {
@@ -218,7 +218,7 @@ bool Model::Holds(const Condition& condition) const {
     case Condition::Kind::kCompareVersion:
     case Condition::Kind::kCompareValue:
     case Condition::Kind::kCompareNumber:
-      break;  // the model of the expiry world judges these
+      break;  // the model of the store world judges these
   }
   return false;
 }

@@ -20,7 +20,7 @@ AppliedState RandomState(Random& random) {
   state.session_limits = {.max_sessions = static_cast<uint32_t>(random.Between(1, 6)),
                           .max_results_per_session = static_cast<uint32_t>(random.Between(1, 12)),
                           .idle_expiry = std::chrono::seconds(100)};
-  if (random.Chance(1, 3)) state.descriptor.arc.last = sharding::Slot{12181};
+  if (random.Chance(1, 3)) state.descriptor.slot_range.last = sharding::Slot{12181};
   state.descriptor.version = random.Between(1, 2);
   return state;
 }

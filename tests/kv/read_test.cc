@@ -175,7 +175,7 @@ TEST(Read, BoundsTheWorkOfACount) {
 
 TEST(Read, RefusesKeysOfAnotherShard) {
   AppliedState state = NewShardState();
-  state.descriptor.arc = {sharding::SlotOf("mine"), sharding::SlotOf("mine")};
+  state.descriptor.slot_range = {sharding::SlotOf("mine"), sharding::SlotOf("mine")};
   TestShard shard(state);
   PutRow(shard, "mine", "1");
   PutRow(shard, "other", "2");
@@ -188,13 +188,13 @@ TEST(Read, RefusesKeysOfAnotherShard) {
 
 TEST(Read, ScansSkipRowsOfAnotherShard) {
   AppliedState state = NewShardState();
-  state.descriptor.arc = {sharding::Slot{0}, sharding::Slot{8191}};
+  state.descriptor.slot_range = {sharding::Slot{0}, sharding::Slot{8191}};
   TestShard shard(state);
   size_t owned = 0;
   for (int i = 0; i < 100; ++i) {
     const std::string key = std::to_string(i);
     PutRow(shard, key, "");
-    if (state.descriptor.arc.Contains(sharding::SlotOf(key))) ++owned;
+    if (state.descriptor.slot_range.Contains(sharding::SlotOf(key))) ++owned;
   }
   EXPECT_EQ(shard.Read({.operation = ScanPage{}}).rows.size(), owned);
   EXPECT_EQ(shard.Read({.operation = ScanPage{.reverse = true}}).rows.size(), owned);
@@ -203,16 +203,16 @@ TEST(Read, ScansSkipRowsOfAnotherShard) {
 
 TEST(Read, AScanSaysWhichSlotsItIsOf) {
   AppliedState state = NewShardState();
-  state.descriptor.arc = {sharding::Slot{100}, sharding::Slot{8191}};
+  state.descriptor.slot_range = {sharding::Slot{100}, sharding::Slot{8191}};
   TestShard shard(state);
-  EXPECT_EQ(shard.Read({.operation = ScanPage{}}).arc, state.descriptor.arc);
-  EXPECT_EQ(shard.Read({.operation = BatchGet{}}).arc, std::nullopt);
+  EXPECT_EQ(shard.Read({.operation = ScanPage{}}).slot_range, state.descriptor.slot_range);
+  EXPECT_EQ(shard.Read({.operation = BatchGet{}}).slot_range, std::nullopt);
 }
 
 TEST(Read, AScanOfSomeSlotsLeavesOutTheOthers) {
   TestShard shard;
   size_t wanted = 0;
-  const sharding::Arc slots{sharding::Slot{0}, sharding::Slot{8191}};
+  const sharding::SlotRange slots{sharding::Slot{0}, sharding::Slot{8191}};
   for (int i = 0; i < 100; ++i) {
     const std::string key = std::to_string(i);
     PutRow(shard, key, "");
@@ -220,16 +220,16 @@ TEST(Read, AScanOfSomeSlotsLeavesOutTheOthers) {
   }
   const ReadResult page = shard.Read({.operation = ScanPage{.slots = slots}});
   EXPECT_EQ(page.rows.size(), wanted);
-  EXPECT_EQ(page.arc, sharding::Arc{});
+  EXPECT_EQ(page.slot_range, sharding::SlotRange{});
   EXPECT_EQ(shard.Read({.operation = ScanPage{.count_only = true, .slots = slots}}).count, wanted);
 }
 
 TEST(Read, AScanThatBeginsWithASlotOfAnotherShardIsRefused) {
   AppliedState state = NewShardState();
-  state.descriptor.arc = {sharding::Slot{100}, sharding::Slot{8191}};
+  state.descriptor.slot_range = {sharding::Slot{100}, sharding::Slot{8191}};
   TestShard shard(state);
   const auto refused = [&](uint16_t first) {
-    const sharding::Arc slots{sharding::Slot{first}, sharding::Slot{9000}};
+    const sharding::SlotRange slots{sharding::Slot{first}, sharding::Slot{9000}};
     return shard.Read({.operation = ScanPage{.slots = slots}}).wrong_shard;
   };
   EXPECT_TRUE(refused(99));
@@ -240,7 +240,7 @@ TEST(Read, AScanThatBeginsWithASlotOfAnotherShardIsRefused) {
 
 TEST(Read, BoundsTheWorkOfAPageThatOwnsNothing) {
   AppliedState state = NewShardState();
-  state.descriptor.arc = {sharding::SlotOf("mine"), sharding::SlotOf("mine")};
+  state.descriptor.slot_range = {sharding::SlotOf("mine"), sharding::SlotOf("mine")};
   TestShard shard(state);
   for (uint32_t i = 0; i < kMaxRowsVisited + 10; ++i) PutRow(shard, "{a}" + std::to_string(i), "");
   const ReadResult page = shard.Read({.operation = ScanPage{}});
@@ -298,7 +298,8 @@ class RandomRows {
       const std::string key = RandomKey();
       const std::string value(random_.Below(20), 'v');
       PutRow(shard_, key, value);
-      if (shard_.applied().descriptor.arc.Contains(sharding::SlotOf(key))) owned_[key] = value;
+      if (shard_.applied().descriptor.slot_range.Contains(sharding::SlotOf(key)))
+        owned_[key] = value;
     }
   }
 
@@ -331,7 +332,7 @@ class RandomRows {
     AppliedState state = NewShardState();
     if (random.Chance(1, 2)) {
       const auto last = static_cast<uint16_t>(random.Below(sharding::kSlotCount));
-      state.descriptor.arc.last = sharding::Slot{last};
+      state.descriptor.slot_range.last = sharding::Slot{last};
     }
     return state;
   }

@@ -393,7 +393,7 @@ TEST(SessionEviction, SparesWhatJustFits) {
 
 TEST(SessionRefusals, OfAWrongShardAreNotRecorded) {
   AppliedState state = NewShardState();
-  state.descriptor.arc = {sharding::SlotOf("mine"), sharding::SlotOf("mine")};
+  state.descriptor.slot_range = {sharding::SlotOf("mine"), sharding::SlotOf("mine")};
   TestShard shard(state);
   const SessionToken session = shard.OpenSession();
   EXPECT_EQ(shard.Do(Put{"other", ""}, InSession(session, 1)), Refusal(ResultCode::kWrongShard));

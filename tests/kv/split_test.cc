@@ -6,7 +6,7 @@
 #include "gtest/gtest.h"
 #include "kv/rows/rows.h"
 #include "tests/kv/shard_fixture.h"
-#include "tests/support/ring_halves.h"
+#include "tests/support/slot_halves.h"
 
 namespace flotilla::kv {
 namespace {
@@ -26,13 +26,14 @@ TEST(Split, GivesTheUpperSlotsToTheChild) {
   TestShard parent;
   EXPECT_EQ(SplitInTheMiddle(parent).code, ResultCode::kOk);
   EXPECT_EQ(parent.applied().descriptor,
-            (sharding::ShardDescriptor{
-                .shard = kParent, .arc = {sharding::Slot{0}, sharding::Slot{8191}}, .version = 2}));
+            (sharding::ShardDescriptor{.shard = kParent,
+                                       .slot_range = {sharding::Slot{0}, sharding::Slot{8191}},
+                                       .version = 2}));
   ASSERT_TRUE(parent.applied().StandsAtSplit());
   const TestShard child = TestShard::ChildOf(parent);
   EXPECT_EQ(child.applied().descriptor,
             (sharding::ShardDescriptor{
-                .shard = kChild, .arc = {kMiddle, sharding::Slot{16383}}, .version = 2}));
+                .shard = kChild, .slot_range = {kMiddle, sharding::Slot{16383}}, .version = 2}));
   EXPECT_EQ(child.applied().Meta(), parent.applied().Meta());
 }
 
@@ -86,7 +87,7 @@ TEST(Split, VersionsGoOnWhereTheParentWas) {
   EXPECT_EQ(parent.Do(Put{Lower(), "v"}).version, 6u);
 }
 
-TEST(Split, IsRefusedOfAnotherVersionOrOutsideOfTheArc) {
+TEST(Split, IsRefusedOfAnotherVersionOrOutsideOfTheSlotRange) {
   TestShard parent;
   const auto code = [&](uint16_t at, uint64_t version) {
     return parent
@@ -110,7 +111,7 @@ TEST(Split, CanBeCalledOffUntilItHasHappened) {
   EXPECT_EQ(SplitInTheMiddle(parent).code, ResultCode::kWrongShard);
   EXPECT_FALSE(parent.applied().last_split.has_value());
   EXPECT_EQ(parent.applied().descriptor,
-            (sharding::ShardDescriptor{.shard = kParent, .arc = {}, .version = 2}));
+            (sharding::ShardDescriptor{.shard = kParent, .slot_range = {}, .version = 2}));
   EXPECT_EQ(parent.Value(Upper()), "up");
 
   TestShard late;
@@ -126,7 +127,7 @@ TEST(Split, HasNoEffectInAJointConfiguration) {
   TestShard parent(state);
   EXPECT_EQ(SplitInTheMiddle(parent).code, ResultCode::kShardChanging);
   EXPECT_FALSE(parent.applied().last_split.has_value());
-  EXPECT_TRUE(parent.applied().descriptor.arc.IsWholeRing());
+  EXPECT_TRUE(parent.applied().descriptor.slot_range.HasAllSlots());
 }
 
 TEST(Split, IsNoCommandOfASession) {
@@ -159,14 +160,14 @@ TEST(Split, ADeleteOfARangeSaysAgainWhatItWasOf) {
   const SessionToken session = parent.OpenSession();
   const DeleteRange range{.limit = 10, .shard_version = 1};
   const CommandResult first = parent.Do(range, InSession(session, 1));
-  EXPECT_EQ(first.arc, sharding::Arc());
+  EXPECT_EQ(first.slot_range, sharding::SlotRange());
   SplitInTheMiddle(parent);
   TestShard child = TestShard::ChildOf(parent);
   for (TestShard* half : {&parent, &child}) {
     const CommandResult again = half->Do(range, InSession(session, 1));
     EXPECT_TRUE(again.replayed);
-    EXPECT_EQ(again.arc, sharding::Arc());
-    EXPECT_EQ(half->Do(DeleteRange{.limit = 10}).arc, half->applied().descriptor.arc);
+    EXPECT_EQ(again.slot_range, sharding::SlotRange());
+    EXPECT_EQ(half->Do(DeleteRange{.limit = 10}).slot_range, half->applied().descriptor.slot_range);
   }
 }
 

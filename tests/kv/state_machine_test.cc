@@ -130,11 +130,11 @@ TEST(StateMachine, GoesByTheLimitsOfItsState) {
   EXPECT_EQ(shard.Do(Put{"k", "abcd"}).code, ResultCode::kInvalid);
 }
 
-class OfHalfTheRing : public testing::Test {
+class OfHalfTheSlots : public testing::Test {
  protected:
   static AppliedState State() {
     AppliedState state = NewShardState();
-    state.descriptor.arc = {sharding::Slot{0}, sharding::Slot{8191}};
+    state.descriptor.slot_range = {sharding::Slot{0}, sharding::Slot{8191}};
     state.descriptor.version = 5;
     return state;
   }
@@ -144,7 +144,7 @@ class OfHalfTheRing : public testing::Test {
   TestShard shard_{State()};
 };
 
-TEST_F(OfHalfTheRing, RefusesCommandsOfTheOtherHalf) {
+TEST_F(OfHalfTheSlots, RefusesCommandsOfTheOtherHalf) {
   const CommandResult wrong{.code = ResultCode::kWrongShard};
   const Condition absent{.kind = Condition::Kind::kAbsent, .key = others_};
   EXPECT_EQ(shard_.Do(Put{others_, ""}), wrong);
@@ -158,12 +158,12 @@ TEST_F(OfHalfTheRing, RefusesCommandsOfTheOtherHalf) {
   EXPECT_EQ(shard_.applied().revision, 0);
 }
 
-TEST_F(OfHalfTheRing, AcceptsCommandsOfItsOwnHalf) {
+TEST_F(OfHalfTheSlots, AcceptsCommandsOfItsOwnHalf) {
   EXPECT_EQ(shard_.Do(Put{mine_, ""}).code, ResultCode::kOk);
   EXPECT_EQ(shard_.Do(Txn{.then = {Delete{mine_}}}).code, ResultCode::kOk);
 }
 
-TEST_F(OfHalfTheRing, LeavesTheRowsOfTheOtherHalfWhereTheyAre) {
+TEST_F(OfHalfTheSlots, LeavesTheRowsOfTheOtherHalfWhereTheyAre) {
   shard_.Do(Put{mine_, ""});
   const std::string row = DataRowKey(0, others_);
   shard_.state().rows()[row] = EncodeDataRow({.version = 1, .created_version = 1, .value = "v"});
@@ -171,7 +171,7 @@ TEST_F(OfHalfTheRing, LeavesTheRowsOfTheOtherHalfWhereTheyAre) {
   EXPECT_EQ(shard_.state().rows().count(row), 1);
 }
 
-TEST_F(OfHalfTheRing, RefusesARangeThatWasSplitByAnotherVersion) {
+TEST_F(OfHalfTheSlots, RefusesARangeThatWasSplitByAnotherVersion) {
   EXPECT_EQ(shard_.Do(DeleteRange{.limit = 1, .shard_version = 4}).code, ResultCode::kWrongShard);
   EXPECT_EQ(shard_.Do(DeleteRange{.limit = 1, .shard_version = 6}).code, ResultCode::kWrongShard);
   EXPECT_EQ(shard_.Do(DeleteRange{.limit = 1, .shard_version = 5}).code, ResultCode::kOk);

@@ -9,19 +9,19 @@
 #include "gtest/gtest.h"
 #include "kv/txn_tally.h"
 #include "tests/kv/shard_fixture.h"
-#include "tests/support/ring_halves.h"
+#include "tests/support/slot_halves.h"
 
 namespace flotilla::kv {
 
 class TwoShards : public testing::Test {
  protected:
-  static constexpr sharding::Arc kLowerHalf{{0}, {8191}};
-  static constexpr sharding::Arc kUpperHalf{{8192}, {16383}};
+  static constexpr sharding::SlotRange kLowerHalf{{0}, {8191}};
+  static constexpr sharding::SlotRange kUpperHalf{{8192}, {16383}};
 
-  static TestShard ShardOf(uint64_t id, const sharding::Arc& arc) {
+  static TestShard ShardOf(uint64_t id, const sharding::SlotRange& slot_range) {
     AppliedState state = NewShardState();
     state.descriptor.shard = ShardId(id);
-    state.descriptor.arc = arc;
+    state.descriptor.slot_range = slot_range;
     TestShard shard(state);
     shard.UseVersion3();
     return shard;

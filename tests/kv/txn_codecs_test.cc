@@ -22,7 +22,7 @@ std::vector<Codec> TxnCodecs() {
   };
   const TxnId id{{258}, 7};
   const LogPosition position{ShardId(3), 300};
-  const sharding::Arc slots{{1}, {2}};
+  const sharding::SlotRange slots{{1}, {2}};
   const TxnBody body{{{.key = "c"}}, {{"a", "b", 4}}, {Put{"k", "v"}}};
   std::vector<Codec> codecs = {
       command("begin_txn", BeginTxn{body}),
@@ -52,11 +52,11 @@ std::vector<Codec> TxnCodecs() {
        EncodeResult({.code = ResultCode::kPrepared,
                      .votes = {{id, position, ResultCode::kOverflow, {4}, 6}}}),
        Recode<DecodeResult, EncodeResult>},
-      {"read_result_with_view", EncodeReadResult({.count = 8, .view_arcs = {slots}}),
+      {"read_result_with_view", EncodeReadResult({.count = 8, .view_slot_ranges = {slots}}),
        Recode<DecodeReadResult, EncodeReadResult>},
       {"later_change_row", EncodeChangeRow({5, {Change::Type::kPut, 9, {"k", "v", 7, 7}, 11}}),
        Recode<DecodeChangeRow, EncodeChangeRow>}};
-  for (Codec& codec : codecs) codec.folder = "transactions/";
+  for (Codec& codec : codecs) codec.dir = "transactions/";
   return codecs;
 }
 
@@ -73,6 +73,26 @@ TEST_F(TxnRowFormats, ARecordedDeletionIsWhatTheGoldenFileHolds) {
   for (rows->Seek("\x01i"); rows->key() < "\x01m"; rows->Next()) bytes.append(rows->value());
   EXPECT_EQ(tests::ToHex(bytes),
             tests::ToHex(tests::ReadGoldenFile("transactions/kv_recorded_part.hex")));
+}
+
+TEST(SessionRowFormat, WithAUserIsWhatTheGoldenFileHolds) {
+  const std::string golden = tests::ReadGoldenFile("transactions/kv_session_row_with_user.hex");
+  EXPECT_EQ(tests::ToHex(EncodeSessionRow({1, Duration(2), 3, "", "ada"})), tests::ToHex(golden));
+  EXPECT_EQ(EncodeSessionRow(DecodeSessionRow(golden).value()), golden);
+}
+
+TEST_F(TxnRowFormats, WithAUserAreWhatTheGoldenFileHolds) {
+  home_.UseVersion4();
+  home_.Apply({{.operation = BeginTxn{{.operations = {Put{a_}, Put{b_}}}}, .user = "ada"}});
+  std::string bytes;
+  for (const auto& [key, row] : home_.state().rows()) {
+    if (key.starts_with("\1d") || key.starts_with("\1l")) bytes.append(row);
+  }
+  EXPECT_EQ(tests::ToHex(bytes),
+            tests::ToHex(tests::ReadGoldenFile("transactions/kv_rows_with_user.hex")));
+  home_.Restart();
+  EXPECT_EQ(home_.applied().txns.records.at(0)->user, "ada");
+  EXPECT_EQ(home_.applied().txns.parts.at(0)->user, "ada");
 }
 
 TEST_F(TxnRowFormats, AreWhatTheGoldenFileHolds) {

@@ -132,7 +132,7 @@ TEST_F(CrossShardTxn, EachHalfOfASplitFinishesItsOwnKeys) {
   other_.Do(SplitShard{ShardId(3), kCut, other_.applied().descriptor.version});
   TestShard child = TestShard::ChildOf(other_);
   EXPECT_EQ(other_.Do(FinishOf(txn.id, kCut)).code, ResultCode::kWrongShard);
-  EXPECT_EQ(other_.Do(FinishOf(txn.id)).arc->last.value, kCut.value - 1);
+  EXPECT_EQ(other_.Do(FinishOf(txn.id)).slot_range->last.value, kCut.value - 1);
   EXPECT_EQ(child.applied().txns.parts.size(), 1U);
   child.Do(FinishOf(txn.id, kCut));
   for (int i = 0; i < 20; ++i) {
@@ -212,7 +212,7 @@ TEST(TxnBodySlots, ARangeHasAllSlotsUnlessItsKeysShareAHashTag) {
   EXPECT_EQ((TxnBody{.ranges = {{"{t}a", "{t}b"}}}.Home()), tagged);
   const TxnBody wide{.ranges = {{"a", "b"}}, .operations = {Put{"t"}}};
   EXPECT_EQ(wide.Home(), sharding::Slot{0});
-  EXPECT_THAT(wide.Slots(), testing::ElementsAre(sharding::Arc()));
+  EXPECT_THAT(wide.Slots(), testing::ElementsAre(sharding::SlotRange()));
 }
 
 }  // namespace

@@ -1,7 +1,7 @@
 """Planted bugs, each of which the simulator must find: what it cannot find, it does not test.
 
 A module per area lists its mutants. None of them leaves a trace in the sources: scripts/mutants
-makes the replacements in a copy of the tree.
+makes the replacements in copies of the files.
 """
 
 import dataclasses

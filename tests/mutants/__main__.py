@@ -1,4 +1,4 @@
-"""Plants one bug after the other in a copy of the tree; the simulator must find every one.
+"""Plants one bug after the other; the simulator must find every one.
 
 The catalogue is tests/mutants/. ONLY=name[,name...] or ONLY=area picks some; SEEDS=1000 says how
 many seeds may be needed. Results are kept in build/mutants/results.json, so that a run which was
@@ -6,11 +6,11 @@ stopped goes on where it was. The last line is JSON; exits with 0 only if all we
 """
 
 import concurrent.futures
+import functools
 import hashlib
 import json
 import os
 import pathlib
-import queue
 import re
 import shutil
 import signal
@@ -21,6 +21,7 @@ import threading
 import time
 
 import mutants as catalogue
+from mutants.planting import BUILD, SIMULATE, UNIT_TESTS, Failure, Planter
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 WORK = ROOT / "build" / "mutants"
@@ -30,102 +31,6 @@ JOBS = len(os.sched_getaffinity(0))
 HARNESS_SEEDS = 300
 SWEEP_SECONDS_MAX = 15 * 60
 TEST_SECONDS_MAX = 5 * 60
-COMPILED = (".cc", ".h", ".cmake", ".proto", ".map", "CMakeLists.txt", "CMakePresets.json")
-
-
-class Failure(Exception):
-    """Something is wrong with the catalogue, the tree or the tools: no verdict on any mutant."""
-
-
-class Tree:
-    """What is tested."""
-
-    def __init__(self):
-        # What is new belongs to it; what the build made does not.
-        listed = subprocess.run(
-            ["git", "ls-files", "-z", "--cached", "--others", "--exclude-standard"], cwd=ROOT,
-            check=True, capture_output=True, text=True).stdout
-        self.paths = [path for path in listed.split("\0") if path and (ROOT / path).is_file()]
-
-    def hash(self):
-        """Of all that can make a difference to what the simulator finds."""
-        digest = hashlib.sha256()
-        for path in filter(lambda path: path.endswith(COMPILED), self.paths):
-            content = (ROOT / path).read_bytes()
-            digest.update(f"{path} {len(content)}\n".encode() + content)
-        return digest.hexdigest()
-
-
-class Copy:
-    """A copy of the tree in which bugs are planted, one at a time."""
-
-    def __init__(self, number):
-        self.source = WORK / f"copy-{number}"
-        # It lies as it does in the tree, so that all share ccache's objects.
-        self.build_folder = self.source / "build" / "release"
-
-    def bring_up_to_date(self, tree):
-        """What is the same keeps its time."""
-        wanted = set(tree.paths)
-        if self.source.exists():
-            for folder, folders, files in os.walk(self.source):
-                if pathlib.Path(folder) == self.source:
-                    folders[:] = [name for name in folders if name != "build"]
-                for name in files:
-                    old = pathlib.Path(folder) / name
-                    if str(old.relative_to(self.source)) not in wanted:
-                        old.unlink()
-        for path in tree.paths:
-            original, copied = ROOT / path, self.source / path
-            if copied.is_file() and copied.read_bytes() == original.read_bytes():
-                continue
-            copied.parent.mkdir(parents=True, exist_ok=True)
-            shutil.copyfile(original, copied)
-            shutil.copymode(original, copied)
-
-    def configure(self):
-        """Without unity groups, so that a mutant costs one source and not its whole group."""
-        result = subprocess.run(["cmake", "--preset", "release", "-DFLOTILLA_UNITY=OFF"],
-                                cwd=self.source, capture_output=True, text=True, check=False)
-        if result.returncode != 0:
-            raise Failure(f"cmake fails:\n{result.stdout[-2000:]}{result.stderr[-4000:]}")
-
-    def build(self, targets, what, jobs):
-        result = subprocess.run(["ninja", "-C", str(self.build_folder), "-j", str(jobs), *targets],
-                                capture_output=True, text=True, check=False)
-        if result.returncode != 0:
-            raise Failure(f"{what} does not compile:\n{result.stdout[-4000:]}"
-                          f"{result.stderr[-2000:]}")
-
-    def plant(self, mutant):
-        """Returns the mutated files' contents as they were."""
-        before = {}
-        for change in mutant.changes:
-            file = self.source / change.file
-            text = file.read_text()
-            before.setdefault(file, text)
-            if text.count(change.old) != 1:
-                self.restore(before)
-                raise Failure(f"{mutant.name} does not apply: what it replaces in {change.file} "
-                              f"is there {text.count(change.old)} times")
-            file.write_text(text.replace(change.old, change.new))
-        return before
-
-    @staticmethod
-    def restore(before):
-        # With a new time: the objects of the mutant are younger than the old one.
-        for file, text in before.items():
-            file.write_text(text)
-
-    def sweep(self, world, seeds, jobs, *options):
-        return run([str(self.build_folder / "bin" / "simulate"), f"--world={world}",
-                    f"--seeds={seeds}", "--first=1", f"--jobs={jobs}", *options],
-                   SWEEP_SECONDS_MAX)
-
-    def unit_tests(self, *options):
-        test = self.build_folder / "tests" / "simulation" / "simulation_test"
-        return run([str(test), *options], TEST_SECONDS_MAX)
-
 
 # What a run that is stopped must not leave behind.
 RUNNING = set()
@@ -139,6 +44,8 @@ def run(command, seconds):
         RUNNING.add(process)
         try:
             output, errors = process.communicate(timeout=seconds)
+            if process.returncode == -signal.SIGKILL:
+                raise Failure("the run was stopped")
             return process.returncode, output, errors
         except subprocess.TimeoutExpired:
             os.killpg(process.pid, 9)
@@ -157,122 +64,107 @@ def reason(failure, errors):
     return failure
 
 
-def judge_product(copy, mutant, seeds):
-    for world in mutant.worlds:
-        code, output, errors = copy.sweep(world, seeds, 1, "--until-failure")
-        failed = re.search(r"^FAILED seed (\d+): (.*)$", output, re.MULTILINE)
-        if failed:
-            return {"caught_by": reason(failed.group(2), errors), "seed": int(failed.group(1)),
-                    "world": world}
-        if code is None:
-            return {"caught_by": None, "why": f"no verdict after {SWEEP_SECONDS_MAX} s"}
-        if code != 0:
-            raise Failure(f"{mutant.name}: the simulator failed without a seed:\n{output}{errors}")
+def sweep(program, world, first, seeds, *options):
+    return run([program, f"--world={world}", f"--seeds={seeds}", f"--first={first}", "--jobs=1",
+                *options], SWEEP_SECONDS_MAX)
+
+
+def first_failure(program, world, first, seeds):
+    code, output, errors = sweep(program, world, first, seeds, "--until-failure")
+    failed = re.search(r"^FAILED seed (\d+): (.*)$", output, re.MULTILINE)
+    if failed:
+        return {"caught_by": reason(failed.group(2), errors), "seed": int(failed.group(1)),
+                "world": world}
+    if code is None:
+        raise Failure(f"no verdict after {SWEEP_SECONDS_MAX} s")
+    if code != 0:
+        raise Failure(f"the simulator failed without a seed:\n{output}{errors}")
+    return None
+
+
+@functools.cache
+def check_unchanged(program, *options):
+    """What fails without a bug proves nothing about one."""
+    code, output, _ = run([BUILD / program, *options], SWEEP_SECONDS_MAX)
+    if code != 0:
+        raise Failure(f"the unchanged tree fails with {' '.join(options)}:\n{output[-1000:]}")
+
+
+def judge_product(program, mutant, seeds, earlier):
+    sweeps = [(world, 1, seeds) for world in mutant.worlds]
+    # The seed that caught it in an earlier build often still does.
+    if earlier.get("world") in mutant.worlds and earlier["seed"] <= seeds:
+        sweeps.insert(0, (earlier["world"], earlier["seed"], 1))
+    for world, first, count in sweeps:
+        if found := first_failure(program, world, first, count):
+            check_unchanged(SIMULATE, f"--world={world}", f"--first={found['seed']}", "--seeds=1")
+            return found
     return {"caught_by": None, "why": f"{seeds} seeds passed"}
 
 
-def judge_harness(copy, mutant):
-    code, output, _ = copy.unit_tests("--gtest_brief=1")
+def judge_harness(link, mutant, earlier):
+    code, output, _ = run([link(UNIT_TESTS), "--gtest_brief=1"], TEST_SECONDS_MAX)
     if code is None:
-        return {"caught_by": None, "why": f"no verdict of its tests after {TEST_SECONDS_MAX} s"}
+        raise Failure(f"no verdict of its tests after {TEST_SECONDS_MAX} s")
     if code != 0:
+        check_unchanged(UNIT_TESTS)
         failed = re.search(r"^\[  FAILED  \] (\S+?)[, ]", output, re.MULTILINE)
         return {"caught_by": "test " + failed.group(1) if failed else "a test that aborts",
                 "seed": 0}
-    for world in mutant.worlds:
-        code, output, errors = copy.sweep(world, HARNESS_SEEDS, 1)
-        failed = re.search(r"^FAILED seed (\d+): (.*)$", output, re.MULTILINE)
-        if failed:
-            return {"caught_by": reason(failed.group(2), errors), "seed": int(failed.group(1)),
-                    "world": world}
-        if code is None:
-            return {"caught_by": None, "why": f"no verdict after {SWEEP_SECONDS_MAX} s"}
-        if code != 0:
-            never = re.findall(r"^\s*never  (\S+)$", output, re.MULTILINE)
-            return {"caught_by": "never seen: " + ", ".join(never), "seed": HARNESS_SEEDS,
-                    "world": world}
-    return {"caught_by": None, "why": f"unit tests and {HARNESS_SEEDS} seeds passed"}
+    program = link(SIMULATE)
+    result = judge_product(program, mutant, HARNESS_SEEDS, earlier)
+    for world in [] if result["caught_by"] else mutant.worlds:
+        _, output, _ = sweep(program, world, 1, HARNESS_SEEDS)
+        if never := re.findall(r"^\s*never  (\S+)$", output, re.MULTILINE):
+            check_unchanged(SIMULATE, f"--world={world}", "--first=1", f"--seeds={HARNESS_SEEDS}")
+            return {"caught_by": "never seen: " + ", ".join(never), "seed": HARNESS_SEEDS}
+    return result
 
 
 class Results:
-    def __init__(self, tree_hash, seeds):
-        self.base = f"{tree_hash} {seeds}"
+    """The last result of each mutant. It stands while the mutant and the programs are the same."""
+
+    def __init__(self, seeds):
+        programs = b"".join((BUILD / program).read_bytes() for program in (SIMULATE, UNIT_TESTS))
+        self.base = f"{hashlib.sha256(programs).hexdigest()} {seeds}"
         self.known = json.loads(RESULTS.read_text()) if RESULTS.exists() else {}
         self.lock = threading.Lock()
 
-    def key(self, what):
-        return hashlib.sha256(f"{self.base} {what!r}".encode()).hexdigest()
+    def key(self, mutant):
+        return hashlib.sha256(f"{self.base} {mutant!r}".encode()).hexdigest()
 
-    def get(self, what):
-        return self.known.get(self.key(what))
-
-    def put(self, what, result):
+    def put(self, mutant, result):
         with self.lock:
-            self.known[self.key(what)] = result
+            self.known[mutant.name] = {**result, "key": self.key(mutant)}
             partial = RESULTS.with_suffix(".tmp")
             partial.write_text(json.dumps(self.known, indent=1))
             partial.replace(RESULTS)
 
 
-def check_unchanged(copy, worlds, harness, seeds, results):
-    """What fails without a bug proves nothing about one."""
-    # A sweep of those few must also see what it is blamed for not seeing with a bug.
-    sweeps = [(world, seeds, "--until-failure") for world in worlds]
-    sweeps += [(world, HARNESS_SEEDS) for world in worlds if harness]
-    for world, count, *options in sweeps:
-        if results.get(("unchanged", world, count)):
-            continue
-        print(f"without a bug: {count} seeds of the {world} world ...", flush=True)
-        code, output, errors = copy.sweep(world, count, JOBS, *options)
-        if code != 0:
-            failed = re.search(r"^FAILED seed (\d+): (.*)$", output, re.MULTILINE)
-            said = output
-            if failed:
-                said = f"seed {failed.group(1)}: {reason(failed.group(2), errors)}"
-            raise Failure(f"the unchanged tree fails: {said}")
-        results.put(("unchanged", world, count), {"passed": True})
-    if harness:
-        code, output, _ = copy.unit_tests()
-        if code != 0:
-            raise Failure(f"the unchanged tree fails:\n{output[-3000:]}")
-
-
-def try_one(copy, mutant, seeds):
-    targets = ["simulate", "simulation_test"] if mutant.harness else ["simulate"]
-    before = copy.plant(mutant)
-    try:
-        start = time.monotonic()
-        copy.build(targets, mutant.name, 1)
-        result = (judge_harness(copy, mutant) if mutant.harness
-                  else judge_product(copy, mutant, seeds))
-        result["seconds"] = round(time.monotonic() - start)
-    finally:
-        copy.restore(before)
-    return result
-
-
-def try_all(copies, mutants, seeds, results):
-    """Each copy takes one mutant after the other, on one core. Yields (mutant, result, known)."""
-    free = queue.SimpleQueue()
-    for copy in copies:
-        free.put(copy)
+def try_all(mutants, seeds):
+    """Tries one mutant on each core. Yields (mutant, result, known)."""
+    planter = Planter()
+    results = Results(seeds)
 
     def verdict(mutant):
-        known = results.get(mutant)
-        if known is not None:
-            return mutant, known, True
-        copy = free.get()
+        earlier = results.known.get(mutant.name, {})
+        if earlier.get("key") == results.key(mutant):
+            return mutant, earlier, True
+        link = functools.partial(planter.link, mutant, directory=WORK / mutant.name)
+        start = time.monotonic()
         try:
-            result = try_one(copy, mutant, seeds)
+            result = (judge_harness(link, mutant, earlier) if mutant.harness
+                      else judge_product(link(SIMULATE), mutant, seeds, earlier))
         except Failure as failure:
             # The others are tried nevertheless; this one is tried again the next time.
             return mutant, {"caught_by": None, "why": str(failure), "seconds": 0}, False
-        finally:
-            free.put(copy)
+        result["seconds"] = round(time.monotonic() - start)
         results.put(mutant, result)
+        if result["caught_by"]:
+            shutil.rmtree(WORK / mutant.name)
         return mutant, result, False
 
-    with concurrent.futures.ThreadPoolExecutor(len(copies)) as pool:
+    with concurrent.futures.ThreadPoolExecutor(JOBS) as pool:
         verdicts = [pool.submit(verdict, mutant) for mutant in mutants]
         try:
             for done in concurrent.futures.as_completed(verdicts):
@@ -330,21 +222,10 @@ def main():
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
     seeds = int(os.environ.get("SEEDS", "1000"))
     mutants = chosen_mutants()
-    worlds = sorted({world for mutant in mutants for world in mutant.worlds})
-    harness = any(mutant.harness for mutant in mutants)
-    subprocess.run([str(ROOT / "scripts" / "setup")], check=True)
+    subprocess.run([ROOT / "scripts" / "build", "release", SIMULATE, UNIT_TESTS], check=True)
     WORK.mkdir(parents=True, exist_ok=True)
-    tree = Tree()
-    results = Results(tree.hash(), seeds)
-    copies = [Copy(number) for number in range(1, min(JOBS, len(mutants)) + 1)]
-    for copy in copies:
-        copy.bring_up_to_date(tree)
-        copy.configure()
-        copy.build(["simulate"] + (["simulation_test"] if harness else []), "the unchanged tree",
-                   JOBS)
-    check_unchanged(copies[0], worlds, harness, seeds, results)
     rows = []
-    for mutant, result, known in try_all(copies, mutants, seeds, results):
+    for mutant, result, known in try_all(mutants, seeds):
         rows.append((mutant, result))
         print(f"[{len(rows)}/{len(mutants)}] {mutant.name} ... {describe(mutant, result)}"
               f"{' (known)' if known else ''}", flush=True)

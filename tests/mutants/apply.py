@@ -48,7 +48,7 @@ MUTANTS = [
         name="entry_applied_twice_after_restart",
         wrong="After a restart the last entry that was applied is applied once more.",
         changes=(
-            Change("node/replica/replica_start.cc",
+            Change("node/replica/start/replica_start.cc",
                    "  start.raft.applied = state.machine->applied().index;\n",
                    "  start.raft.applied =\n"
                    "      std::max(group.snapshot.index, "
@@ -111,9 +111,9 @@ MUTANTS = [
         name="unknown_reported_as_not_applied",
         wrong="Who waits for a write when leadership is lost hears that it did not happen.",
         changes=(
-            Change("node/replica/replica_requests.cc",
-                   "  writes_.FailProposed(LeadershipLost(Outcome::kUnknown));\n",
-                   "  writes_.FailProposed(LeadershipLost(Outcome::kNotApplied));\n"),
+            Change("node/replica/serving/replica_requests.cc",
+                   "  writes_.pending().FailProposed(LeadershipLost(Outcome::kUnknown));\n",
+                   "  writes_.pending().FailProposed(LeadershipLost(Outcome::kNotApplied));\n"),
         ),
         expected=("not linearizable", "versions")),
     Mutant(

@@ -48,7 +48,8 @@ MUTANTS = [
     mutant("restores_share_versions", "Two restores of a backup begin at the same version.",
            RESTORE, "options_.now()", "WallTime()", VERSION),
     mutant("restore_takes_unswept_rows", "The rows that a split has left behind are restored.",
-           "backup/rebuilt_shard.cc", "!applied().descriptor.arc.Contains(sharding::SlotOf(key))",
+           "backup/rebuilt_shard.cc",
+           "!applied().descriptor.slot_range.Contains(sharding::SlotOf(key))",
            "false", BROKEN + WRONG),
     mutant("live_restore_overwrites", "A live restore replaces a key that a client has written.",
            KEY_WRITER, "if (!options_.overwrite) call.watched", "if (false) call.watched", LIVE),
@@ -62,10 +63,10 @@ MUTANTS = [
     mutant("recovery_only_leaps", "A state that has missed a restore stays below its versions.",
            REVIVED, "kv::UnixMillis(now) * 1000", "kv::UnixMillis(now)", VERSION),
     mutant("revived_state_is_not_synced", "A power cut takes the state that the log names.",
-           REVIVED, "FLOTILLA_RETURN_IF_ERROR(storage::SyncFolderAndParents(disk, path));", "",
+           REVIVED, "FLOTILLA_RETURN_IF_ERROR(storage::SyncDirAndParents(disk, path));", "",
            ("stopped itself", "recovery fails", "liveness")),
     mutant("recovery_reports_greatest_stamp", "A clock that was ahead once dates the report.",
-           "node/recovery/folder_survey.cc", "has_passed ? committed_time_ : WallTime()",
+           "node/recovery/dir_survey.cc", "has_passed ? committed_time_ : WallTime()",
            "has_passed ? applied().log_time : WallTime()", WRONG),
     mutant("recovery_takes_shortest_log", "The survivor that lags most is taken for the best.",
            "node/recovery/survivors.cc", "rank(replica) > rank(*best.survey)",
@@ -104,7 +105,7 @@ MUTANTS = [
            "node/recovery/offline_recovery.cc", "is_planned || replica.damage.empty()",
            "is_planned || !replica.damage.empty()", ("outlast the recovery",)),
     mutant("point_ignores_split_while_marking", "A point ignores a split while it is being taken.",
-           "backup/archiver.cc", "    if (probe.arc != mark.arc) return false;\n", "",
+           "backup/archiver.cc", "    if (probe.slot_range != mark.slot_range) return false;\n", "",
            BROKEN),
     mutant("follow_forgets_pending_pieces_after_prune", "A prune leaves a gap in a followed log.",
            "backup/archiver.cc",
@@ -138,13 +139,13 @@ MUTANTS = [
     mutant("recovery_finishes_before_new_identity",
            "A folder counts as recovered under its former cluster id.",
            "node/recovery/offline_recovery.cc",
-           "  FLOTILLA_RETURN_IF_ERROR(folder.data().SaveIdentity(std::move(identity)));\n"
+           "  FLOTILLA_RETURN_IF_ERROR(dir.data().SaveIdentity(std::move(identity)));\n"
            "  FLOTILLA_RETURN_IF_ERROR(\n"
-           "      place.disk.Rename(PendingPath(folder), JoinPath(place.path, "
+           "      place.disk.Rename(PendingPath(dir), JoinPath(place.path, "
            "kFinishedRecoveryFile)));\n",
            "  FLOTILLA_RETURN_IF_ERROR(\n"
-           "      place.disk.Rename(PendingPath(folder), JoinPath(place.path, "
+           "      place.disk.Rename(PendingPath(dir), JoinPath(place.path, "
            "kFinishedRecoveryFile)));\n"
-           "  FLOTILLA_RETURN_IF_ERROR(folder.data().SaveIdentity(std::move(identity)));\n",
+           "  FLOTILLA_RETURN_IF_ERROR(dir.data().SaveIdentity(std::move(identity)));\n",
            ("recovery fails",)),
 ]

@@ -27,7 +27,7 @@ MUTANTS = [
         name="sent_write_taken_for_unsent",
         wrong="A write that was on its way when its node died counts as one that was not sent.",
         changes=(
-            Change("client/client_core_events.cc",
+            Change("client/call_retrier.cc",
                    "    call->ambiguous = call->ambiguous || call->is_write;\n", ""),
         ),
         expected=("not linearizable", "versions")),
@@ -35,10 +35,11 @@ MUTANTS = [
         name="repeated_in_another_session",
         wrong="A write whose session is gone is repeated in a new one.",
         changes=(
-            Change("client/client_core.cc",
+            Change("client/call_retrier.cc",
                    "  if (error.reason == Reason::kSessionUnknown && call.session_inherited && "
                    "!call.ambiguous) {",
                    "  if (error.reason == Reason::kSessionUnknown) {"),
+            Change("client/call_retrier.cc", "  FLOTILLA_CHECK(!call.ambiguous);\n", ""),
         ),
         expected=("not linearizable", "versions")),
     Mutant(
@@ -48,6 +49,8 @@ MUTANTS = [
             Change("sharding/session_window.cc",
                    "return writes_.empty() ? next_sequence_ : writes_.front().sequence;",
                    "return writes_.empty() ? next_sequence_ : writes_.back().sequence;"),
+            Change("client/routing/node_link.cc",
+                   "    FLOTILLA_CHECK_LE(out.acknowledged_below, out.sequence);\n", ""),
         ),
         expected=("SEQUENCE_FORGOTTEN", "a client is told")),
     Mutant(
@@ -64,8 +67,8 @@ MUTANTS = [
         wrong="What one shard has deleted of a range counts for all.",
         changes=(
             Change("client/fanout/fan_out_delete.cc",
-                   "  cover_.Add(*deletion.arc);\n",
-                   "  cover_.Add(sharding::Arc());\n"),
+                   "  cover_.Add(*deletion.slot_range);\n",
+                   "  cover_.Add(sharding::SlotRange());\n"),
         ),
         expected=("not linearizable",)),
     Mutant(
@@ -92,6 +95,6 @@ MUTANTS = [
         expected=("requests are not answered",)),
     mutant("broken_link_write_not_ambiguous",
            "A write on a broken connection counts as not applied.",
-           "client/client_core_events.cc",
+           "client/call_retrier.cc",
            "    call->ambiguous = call->ambiguous || call->is_write;\n", ""),
 ]

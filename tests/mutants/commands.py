@@ -7,8 +7,8 @@ ROWS = (*LEFT, *WRONG)
 
 STRINGS = "kv/redis/string_commands.cc"
 KEYS = "kv/redis/key_commands.cc"
-REQUESTS = "node/replica/replica_requests.cc"
-TRANSACTIONS = "server/redis/transaction_commands.cc"
+WRITES = "node/replica/serving/replica_writes.cc"
+TRANSACTIONS = "server/core/redis/transaction_commands.cc"
 
 
 def mutant(name: str, wrong: str, file: str, old: str, new: str,
@@ -43,13 +43,13 @@ MUTANTS = [
            " continue;",
            "std::erase_if(client.watched, [&](const auto& one) { return one.key == keys[i]; });"),
     mutant("values_come_in_the_order_of_slots", "MGET over several slots mixes up its values.",
-           "server/redis/slot_routing.cc", "part.places.push_back((i - 1) / step);",
+           "server/core/redis/slot_routing.cc", "part.places.push_back((i - 1) / step);",
            "part.places.push_back(found->second * words.size() + i);"),
     mutant("snapshot_does_not_restart_the_count", "A leader adds the time before its snapshot.",
-           REQUESTS, "freshness_.Applied(ReadableIndex());\n  clock_.OnReceived(shared_.Now());\n",
-           "freshness_.Applied(ReadableIndex());\n", EARLY),
+           WRITES, "AppliedWithoutResults(index);\n  clock_.OnReceived(shared_.Now());\n",
+           "AppliedWithoutResults(index);\n", EARLY),
     mutant("each_entry_of_a_round_counts_its_time", "A round of several entries ages keys early.",
-           REQUESTS, "clock_.OnProposed(", "if (!writes_.has_waiting()) clock_.OnProposed(", EARLY),
+           WRITES, "clock_.OnProposed(", "if (!writes_.has_waiting()) clock_.OnProposed(", EARLY),
     mutant("rename_drops_hash_fields", "RENAME leaves the fields of the hash to the reaper.",
            "kv/redis/key_commands.cc",
            "request.store.Erase(request.key(), item->hash.value_or(HashHead()).id);",

@@ -7,10 +7,10 @@ MUTANTS = [
         name="reports_never_repeated",
         wrong="A node reports once and never again.",
         changes=(
-            Change("node/placement/directory_reporter.cc",
+            Change("node/placement/metadata_reporter.cc",
                    "  const bool due = leader_.is_none() || now >= sent_at_ + kReportInterval;\n",
                    "  const bool due = leader_.is_none();\n"),
-            Change("node/placement/directory_reporter.cc",
+            Change("node/placement/metadata_reporter.cc",
                    "if (!due && !moved && last_.has_value() && !IsNews(report, *last_)) return;",
                    "if (!due && !moved && last_.has_value() && "
                    "(IsNews(report, *last_) || true)) return;"),
@@ -20,7 +20,7 @@ MUTANTS = [
         name="map_news_not_taken_over",
         wrong="A node hears what is new in the shard map, and keeps its old copy.",
         changes=(
-            Change("node/placement/directory_reporter.cc",
+            Change("node/placement/metadata_reporter.cc",
                    "const absl::Status applied = map_.Apply(update.news->shards);",
                    "const absl::Status applied = map_.version() > 0 ? absl::OkStatus() "
                    ": map_.Apply(update.news->shards);"),
@@ -31,12 +31,12 @@ MUTANTS = [
         wrong="A key that hashes anywhere is looked for in the directory's shard.",
         changes=(
             Change("node/replica_table.cc",
-                   "if (shard == kv::kDirectoryShard || own.shard.is_none()) continue;\n"
-                   "    if (own.arc.Contains(slot)) return replica.get();\n",
+                   "if (shard == kv::kMetadataShard || own.shard.is_none()) continue;\n"
+                   "    if (own.slot_range.Contains(slot)) return replica.get();\n",
                    "if (own.shard.is_none()) continue;\n"
-                   "    if (own.arc.Contains(slot)) {\n"
+                   "    if (own.slot_range.Contains(slot)) {\n"
                    "      const auto last = running_.rbegin();\n"
-                   "      if (last->first == kv::kDirectoryShard) return last->second.get();\n"
+                   "      if (last->first == kv::kMetadataShard) return last->second.get();\n"
                    "      return replica.get();\n"
                    "    }\n"),
         ),
@@ -134,12 +134,12 @@ MUTANTS = [
         name="lost_directory_leader_never_left",
         wrong="A node reports for ever to a leader of the directory that does not answer.",
         changes=(
-            Change("node/placement/directory_reporter.cc",
+            Change("node/placement/metadata_reporter.cc",
                    "if (unanswered_since_.has_value() && now - *unanswered_since_ > kPatience) "
                    "leader_ = NodeId();",
                    "if (unanswered_since_.has_value() && now < *unanswered_since_ + kPatience * 0) "
                    "leader_ = NodeId();"),
-            Change("node/placement/directory_reporter.cc",
+            Change("node/placement/metadata_reporter.cc",
                    "  if (leader_ == node) leader_ = NodeId();\n", "  (void)node;\n"),
         ),
         expected=("nodes do not catch up", "requests are not answered")),

@@ -40,7 +40,7 @@ MUTANTS = [
         wrong="A new segment's name is not made durable before records in it are acknowledged.",
         changes=(
             Change("storage/wal/log_write_job.cc",
-                   "  return disk.SyncDir(rotation.folder);\n", "  return absl::OkStatus();\n"),
+                   "  return disk.SyncDir(rotation.dir);\n", "  return absl::OkStatus();\n"),
         ),
         expected=("persistence", "votes twice in term", "leader completeness")),
     Mutant(

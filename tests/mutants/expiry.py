@@ -7,13 +7,13 @@ import mutants
 EARLY = ("expires early",)
 LATE = ("expires late",)
 # The judge blames the time wherever another time would explain the answer.
-WRONG = ("impossible answer", *EARLY, *LATE)
+WRONG = ("impossible", *EARLY, *LATE)
 LEFT = ("leftover", "rows:")
 
-REQUESTS = "node/replica/replica_requests.cc"
+WRITES = "node/replica/serving/replica_writes.cc"
 KEY_ROWS = "kv/rows/key_rows.cc"
 REAPER = "kv/rows/reaper.cc"
-CALLER = "server/gateway/shard_caller.cc"
+CALLER = "server/core/gateway/shard_caller.cc"
 
 mutant = functools.partial(mutants.mutant, world="expiry")
 
@@ -24,13 +24,14 @@ MUTANTS = [
     mutant("outage_is_not_counted", "Keys do not age while the whole cluster is down.",
            "kv/apply/state_machine.cc", "measured + outage_max", "measured", LATE),
     mutant("new_leader_counts_time_again", "A leader adds the time in which it was a follower.",
-           REQUESTS, "if (std::ranges::any_of(entries, is_received))",
+           WRITES, "if (std::ranges::any_of(entries, is_received))",
            "if (std::ranges::any_of(entries, is_received) && false)", EARLY),
     mutant("election_is_not_counted", "A new leader counts from its own first entry.",
-           REQUESTS, "entry.kind == raft::EntryKind::kCommand && entry.term != own_term",
+           WRITES, "entry.kind == raft::EntryKind::kCommand && entry.term != own_term",
            "entry.kind != raft::EntryKind::kCommand || entry.term != own_term", LATE),
     mutant("leader_reaps_once", "After a leader's first reap, only writes move the clock.",
-           REQUESTS, "reaping_ = false;", "reaping_ = true;", LATE + LEFT),
+           "node/replica/leader_maintenance.cc", "job.is_running = false;",
+           "job.is_running = job.next == &LeaderMaintenance::NextReap;", LATE + LEFT),
     mutant("scan_shows_expired_keys", "Scans and counts see a key until it is reaped.",
            "kv/apply/read.cc",
            "DecodeLiveRow(rows.value(), clock_ms_)", "DecodeLiveRow(rows.value(), 0)", WRONG),
@@ -78,8 +79,8 @@ MUTANTS = [
            "FLOTILLA_RETURN_IF_ERROR(keys.Discard(std::move(row_key)));",
            "scope.rows.Delete(std::move(row_key));", LEFT),
     mutant("shard_clock_is_not_loaded", "A restart or a snapshot sets the shard's clock back.",
-           "kv/rows/replica_rows.cc", "    has_bytes = in.Bool();\n",
-           "    has_bytes = in.Bool();\n    state->expiry.clock_ms = 0;\n",
+           "kv/rows/replica_rows.cc", "    AppliedRowFields(*state, codec);\n",
+           "    AppliedRowFields(*state, codec);\n    state->expiry.clock_ms = 0;\n",
            ("the states of machines", *WRONG)),
     mutant("redis_retry_takes_a_new_number", "A Redis write of unknown outcome runs again.",
            CALLER, "if (write->may_be_applied) return self->Send(std::move(write));",

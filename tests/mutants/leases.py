@@ -5,7 +5,7 @@ import functools
 import mutants
 from mutants import Change, Mutant
 
-LATE = ("ends late",)
+LATE = ("expires late",)
 
 LEASES = "kv/rows/leases.cc"
 MACHINE = "kv/apply/state_machine.cc"
@@ -17,22 +17,23 @@ mutant = functools.partial(mutants.mutant, world="coordination")
 
 MUTANTS = [
     mutant("renewal_is_acknowledged_early", "A leader answers a renewal before it is committed.",
-           "node/replica/replica_requests.cc", "    context_.pacing.write_rounds.OnRequest();\n",
+           "node/replica/serving/replica_requests.cc",
+           "    context_.pacing.write_rounds.OnRequest();\n",
            "    context_.pacing.write_rounds.OnRequest();\n"
            "    const auto decoded = kv::DecodeCommand(View(write.request.command));\n"
            "    if (decoded.ok() && std::holds_alternative<kv::RenewLease>(decoded->operation)) {\n"
            "      std::exchange(write.done, [](const WriteReply&) {})(WriteReply());\n"
-           "    }\n", ("not applied", "loss unnoticed")),
+           "    }\n", ("impossible", "loss unnoticed")),
     mutant("end_skips_the_deadline", "A lease ends at the deadline that it had before a renewal.",
            LEASES, "if (!lease->expiry.HasPassed(scope.expiry.clock_ms)) {",
-           "if (lease->due_ms > scope.expiry.clock_ms) {", ("ends early",)),
+           "if (lease->due_ms > scope.expiry.clock_ms) {", ("expires early",)),
     mutant("renewal_revives_a_lease", "A renewal writes the row of a lease that has ended.",
            OPERATIONS, RENEWAL_CHECK,
            "FindLease(scope_.rows, renew.lease));\n"
            "    if (!lease.has_value()) {\n"
            "      RestartTtl(scope_, {.id = renew.lease, .ttl_ms = kMinLeaseTtlMs});\n"
            "      return CommandResult{.version = kMinLeaseTtlMs};\n"
-           "    }\n", ("ended lease",)),
+           "    }\n", ("impossible",)),
     Mutant(
         name="new_leader_restarts_leases",
         wrong="The first entry of a term gives every lease its whole TTL again.",
@@ -63,10 +64,10 @@ MUTANTS = [
     mutant("waiter_skips_the_lease", "A lock request that may wait does not need a living lease.",
            OPERATIONS, "FindLease(scope_.rows, lock.lease));\n    if (!lease.has_value())",
            "FindLease(scope_.rows, lock.lease));\n    if (!lease.has_value() && lock.wait_ms == 0)",
-           ("ended lease",)),
+           ("impossible",)),
     mutant("end_deletes_a_detached_key", "A lease takes along every key that it has ever had.",
            LEASES, "row->lease == id.number)", "(row->lease == id.number || row->lease == 0))",
-           ("attachment",)),
+           ("impossible", "expires early",)),
     mutant("token_comes_from_the_grant", "A lock's token is the number of its holder's lease.",
            OPERATIONS,
            "    return WriteLeased(lock.key, lock.value, std::nullopt, lock.lease,"
@@ -74,12 +75,12 @@ MUTANTS = [
            "    FLOTILLA_ASSIGN_OR_RETURN(CommandResult result,\n"
            "                              WriteLeased(lock.key, lock.value, {}, lock.lease));\n"
            "    result.version = lock.lease.number;\n"
-           "    return result;\n", ("token",)),
+           "    return result;\n", ("impossible",)),
     mutant("parent_renews_for_the_child", "A shard renews its copy of a lease that it has lost.",
-           MACHINE, "  if (applied_.descriptor.arc.IsWholeRing()) return true;\n",
-           "  if (applied_.descriptor.arc.IsWholeRing()) return true;\n"
+           MACHINE, "  if (applied_.descriptor.slot_range.HasAllSlots()) return true;\n",
+           "  if (applied_.descriptor.slot_range.HasAllSlots()) return true;\n"
            "  if (std::holds_alternative<RenewLease>(command.operation)) return true;\n",
-           ("not applied", "loss unnoticed", "ends early")),
+           ("impossible", "loss unnoticed", "expires early")),
     mutant("leases_do_not_run_the_clock", "A shard's clock stops with its last expiring key.",
            "kv/rows/reaper.cc",
            "    expiry.first_deadline_ms = DecodeDeadlineRowKey(row_key).due_ms;\n",

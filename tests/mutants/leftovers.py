@@ -24,8 +24,8 @@ MUTANTS = [
         name="checkpoint_left",
         wrong="The copy of a state that was made to be sent stays on the disk.",
         changes=(
-            Change("node/replica/snapshot_sender.cc",
-                   "  checkpoints_.Remove(transfer.folder);\n", ""),
+            Change("node/replica/snapshots/snapshot_sender.cc",
+                   "  checkpoints_.Remove(transfer.dir);\n", ""),
         ),
         expected=("leftover",)),
 ]

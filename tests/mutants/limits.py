@@ -24,7 +24,7 @@ MUTANTS = [
            JUDGED + ("happens once more", "SEQUENCE_FORGOTTEN")),
     mutant("answer_that_finds_no_room_is_empty",
            "A read whose answer has no room says that nothing is there.",
-           "server/gateway/gateway.cc",
+           "server/core/gateway/gateway.cc",
            "    Replace(answer, node::Overloaded("
            "\"too many bytes of answers wait to be read\"),\n"
            "            node::Outcome::kUnknown);\n",

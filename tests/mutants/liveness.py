@@ -106,9 +106,9 @@ MUTANTS = [
         name="deadline_never_fires",
         wrong="A request that cannot be served is not answered at its deadline.",
         changes=(
-            Change("node/replica/replica_requests.cc",
-                   "  writes_.Expire(shared_.Now(), WhyWaiting());\n"
-                   "  reads_.Expire(shared_.Now(), WhyWaiting());\n",
+            Change("node/replica/serving/replica_requests.cc",
+                   "  writes_.pending().Expire(shared_.Now(), WhyWaiting());\n"
+                   "  reads_.pending().Expire(shared_.Now(), WhyWaiting());\n",
                    ""),
         ),
         expected=("liveness", "has no answer by his deadline")),
@@ -129,7 +129,7 @@ MUTANTS = [
         name="removed_member_not_told",
         wrong="A member that was removed while it was away never hears of it.",
         changes=(
-            Change("node/replica/replica_membership.cc",
+            Change("node/replica/members/replica_membership.cc",
                    "  return removed ? std::optional(answer) : std::nullopt;",
                    "  return removed && answer.group.is_none() ? std::optional(answer) "
                    ": std::nullopt;"),
@@ -139,7 +139,7 @@ MUTANTS = [
         name="failed_replica_not_replaced",
         wrong="A replica that lost its log is never replaced.",
         changes=(
-            Change("node/replica/replica_membership.cc",
+            Change("node/replica/members/replica_membership.cc",
                    "    repairs_.Requested(request.failed, shared_.Now());\n",
                    "    shared_.RequestTurn();\n"),
         ),

@@ -7,7 +7,7 @@ MUTANTS = [
         name="split_waits_for_everybody",
         wrong="A shard is split only once all members have prepared themselves, the dead as well.",
         changes=(
-            Change("node/replica/shard_splitter.cc",
+            Change("node/replica/split/shard_splitter.cc",
                    "if (all || is_enough) ProposeSplit();",
                    "if (all && is_enough) ProposeSplit();"),
         ),

@@ -77,7 +77,7 @@ MUTANTS = [
         name="promoted_without_catching_up",
         wrong="A learner becomes a voter however far it is behind.",
         changes=(
-            Change("node/replica/repairs.cc",
+            Change("node/replica/members/repairs.cc",
                    "    return peer.member == learner && !peer.match.is_none() && "
                    "peer.recently_active &&\n"
                    "           !peer.snapshot_pending && peer.match + kEntriesBehind >= "
@@ -91,16 +91,17 @@ MUTANTS = [
         wrong="A node whose disk was wiped takes up the membership that it had before.",
         changes=(
             Change("node/replica_table_members.cc",
-                   "  } else if (answer.incarnation != context_.folder.identity().incarnation) {",
+                   "  } else if (answer.incarnation != context_.dir.identity().incarnation) {",
                    "  } else if (answer.incarnation.is_none()) {"),
             Change("node/replica_table_members.cc",
-                   "  if (replica.value() <= FoundersOf(shard, identity).members.size()) "
+                   "  if (replica.value() <= InitialNodesOf(shard, identity).members.size()) "
                    "return false;\n",
                    "  (void)identity;\n"),
             # Nodes are known by their disks before anyone asks who is a member.
             Change("node/cluster_join.cc",
-                   "  if (founder != nullptr && founder->incarnation != peer.self.incarnation) {",
-                   "  if (founder != nullptr && founder->incarnation.is_none()) {"),
+                   "  if (initial_node != nullptr && "
+                   "initial_node->incarnation != peer.self.incarnation) {",
+                   "  if (initial_node != nullptr && initial_node->incarnation.is_none()) {"),
             Change("node/cluster_join.cc",
                    "  if (!listed.is_none() && listed != peer.self.incarnation) {",
                    "  if (!listed.is_none() && peer.self.incarnation.is_none()) {"),
@@ -111,7 +112,7 @@ MUTANTS = [
         expected=("persistence", "votes twice in term", "leader completeness")),
     mutant("lagging_peer_calls_new_member_removed",
            "A replica calls a member that it has yet to hear of removed.",
-           "node/replica/replica_membership.cc",
+           "node/replica/members/replica_membership.cc",
            "  const bool removed =\n"
            "      !committed.IsMember(member.replica) && member.replica < "
            "committed.next_replica_id;",

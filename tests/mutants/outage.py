@@ -9,7 +9,6 @@ LATE = ("expires late",)
 
 CLOCKS = "node/peer/peer_clocks.cc"
 MACHINE = "kv/apply/state_machine.cc"
-REQUESTS = "node/replica/replica_requests.cc"
 
 mutant = functools.partial(mutants.mutant, world="expiry")
 
@@ -29,8 +28,9 @@ MUTANTS = [
            MACHINE, "passed = std::max(passed, MillisFrom(last.latest_ms, majority->earliest_ms));",
            "passed += MillisFrom(last.latest_ms, majority->earliest_ms);", EARLY),
     mutant("reads_overtake_the_outage", "A new leader serves reads before its first tick.",
-           "node/replica/replica_requests_reads.cc",
-           "  if (AwaitsFirstTick() && shared_.HasLeader() && !WaitsForSpace(shared_)) return;\n"
+           "node/replica/serving/replica_reads.cc",
+           "  if (shared_.AwaitsFirstTick() && shared_.HasLeader() && "
+           "!WaitsForSpace(shared_)) return;\n"
            "  while (reads_.executing() < kReadBatches) {\n"
            "    std::optional<ReadBatch> batch = reads_.TakeReady(ReadableIndex());",
            "  (void)WaitsForSpace(shared_);\n"
@@ -41,13 +41,8 @@ MUTANTS = [
            "agree || !raft::IsQuorum(configuration, has_waited)", (*LATE, "liveness")),
     mutant("third_clock_is_awaited_for_ever", "Each reading begins the wait for more clocks anew.",
            CLOCKS, "last == nullptr ? now : last->heard_since", "now", ("liveness",)),
-    mutant("snapshot_keeps_old_clock_base", "The time that a snapshot covers counts twice.",
-           "node/replica/replica_requests.cc",
-           "  clock_.OnReceived(shared_.Now());\n"
-           "  outage_.OnSnapshotInstalled();",
-           "  outage_.OnSnapshotInstalled();", EARLY),
     mutant("outage_uncounted_after_noop", "A new leader's first tick leaves the outage out.",
-           "node/replica/replica_requests.cc",
-           "shared_.applied.term < shared_.core.term() || AwaitsFirstTick();",
+           "node/replica/serving/replica_writes.cc",
+           "shared_.applied.term < shared_.core.term() || shared_.AwaitsFirstTick();",
            "shared_.applied.term < shared_.core.term();", LATE),
 ]

@@ -8,7 +8,7 @@ MUTANTS = [
         wrong="A node whose disk was full notices only after minutes that it has space again.",
         changes=(
             Change("node/node_impl.cc",
-                   "constexpr uint64_t kTicksBetweenDiskChecks = 10;",
+                   "FLOTILLA_LIMIT(uint64_t, kTicksBetweenDiskChecks, 10, 1);",
                    "constexpr uint64_t kTicksBetweenDiskChecks = 1'000;"),
         ),
         expected=("promptness", "liveness")),
@@ -16,10 +16,10 @@ MUTANTS = [
         name="reads_wait_for_the_next_leader",
         wrong="A read that came before its leader could confirm it waits until another one leads.",
         changes=(
-            Change("node/replica/replica_requests.cc",
-                   "  meter_.Tick(shared_.Now(), CurrentLeaderTerm());\n"
+            Change("node/replica/serving/replica_reads.cc",
+                   "void ReplicaReads::Tick() {\n"
                    "  reads_wait_for_tick_ = false;\n",
-                   "  meter_.Tick(shared_.Now(), CurrentLeaderTerm());\n"),
+                   "void ReplicaReads::Tick() {\n"),
         ),
         expected=("promptness", "liveness")),
     Mutant(
@@ -27,10 +27,10 @@ MUTANTS = [
         wrong="A node that goes on asking for a caller does so every few seconds, whatever is new.",
         changes=(
             Change("node/requests/retry_queue.cc",
-                   "constexpr Duration kFirstPause = std::chrono::milliseconds(1);",
+                   "FLOTILLA_LIMIT(Duration, kFirstPause, 1ms, 500us);",
                    "constexpr Duration kFirstPause = std::chrono::seconds(5);"),
             Change("node/requests/retry_queue.cc",
-                   "constexpr Duration kLongestPause = std::chrono::milliseconds(100);",
+                   "FLOTILLA_LIMIT(Duration, kLongestPause, 100ms, 20ms);",
                    "constexpr Duration kLongestPause = std::chrono::seconds(5);"),
             Change("node/requests/retry_queue.cc",
                    "  if (waiting_.empty() || woken_at_ != MonoTime::max()) return;\n",

@@ -29,7 +29,7 @@ MUTANTS = [
         name="follower_reads_without_asking",
         wrong="A follower answers a linearizable read from what it has.",
         changes=(
-            Change("node/replica/replica_requests_reads.cc",
+            Change("node/replica/serving/replica_reads.cc",
                    "if (read.request.level == ReadLevel::kLinearizable) {",
                    "if (read.request.level == ReadLevel::kLinearizable && shared_.IsLeader()) {"),
         ),

@@ -8,8 +8,8 @@ MUTANTS = [
         wrong="A page counts for all slots that it was asked for, whatever its shard owned.",
         changes=(
             Change("sharding/scan_merge.cc",
-                   "const std::optional<Arc> arc = Overlap(slots, page.arc);",
-                   "const std::optional<Arc> arc(slots);"),
+                   "const std::optional<SlotRange> slot_range = Overlap(slots, page.slot_range);",
+                   "const std::optional<SlotRange> slot_range(slots);"),
         ),
         expected=("not linearizable",)),
     Mutant(
@@ -26,8 +26,8 @@ MUTANTS = [
         wrong="A merged page has rows from behind its end; the next one has them again.",
         changes=(
             Change("sharding/scan_merge.cc",
-                   "if (IsInRange(row.key) && IsOf(taken.arcs, row.key))",
-                   "if (!row.key.empty() && IsOf(taken.arcs, row.key))"),
+                   "if (IsInRange(row.key) && IsOf(taken.slot_ranges, row.key))",
+                   "if (!row.key.empty() && IsOf(taken.slot_ranges, row.key))"),
         ),
         expected=("does not stay in order or range", "not linearizable")),
     Mutant(

@@ -68,7 +68,8 @@ MUTANTS = [
         wrong="The time by which sessions expire begins anew with each restart.",
         changes=(
             Change("kv/rows/replica_rows.cc",
-                   "  state->session_time = TakeDuration(in);\n", "  (void)TakeDuration(in);\n"),
+                   "    AppliedRowFields(*state, codec);\n",
+                   "    AppliedRowFields(*state, codec);\n    state->session_time = {};\n"),
         ),
         expected=("the states of machines",)),
     Mutant(
@@ -93,7 +94,7 @@ MUTANTS = [
         name="outcome_is_that_of_the_try",
         wrong="A repeated write that is refused is said not to have been applied at all.",
         changes=(
-            Change("server/codec/reply_codec.cc",
+            Change("server/core/codec/reply_codec.cc",
                    "  if (answer.context.maybe_tried && out->has_error()) {\n",
                    "  if (answer.context.maybe_tried && out->has_error() && out->id() == "
                    "UINT64_MAX) {\n"),
@@ -103,7 +104,7 @@ MUTANTS = [
         name="silence_taken_for_a_first_try",
         wrong="A write counts as tried for the first time when its client says nothing of that.",
         changes=(
-            Change("server/codec/request_codec.cc",
+            Change("server/core/codec/request_codec.cc",
                    "own_.has_first_try() ? own_.first_try() : shared_.first_try();",
                    "own_.has_first_try() ? own_.first_try() : !shared_.has_first_try();"),
         ),
@@ -112,7 +113,7 @@ MUTANTS = [
         name="lost_session_denies_its_writes",
         wrong="A write is said not to have been applied because its session is gone.",
         changes=(
-            Change("server/codec/error_codec.cc",
+            Change("server/core/codec/error_codec.cc",
                    "    case v1::REASON_VALUE_TOO_LARGE:\n      return true;\n",
                    "    case v1::REASON_VALUE_TOO_LARGE:\n"
                    "    case v1::REASON_SESSION_UNKNOWN:\n      return true;\n"),

@@ -56,10 +56,10 @@ MUTANTS = [
         name="log_forgotten_before_state_durable",
         wrong="The log forgets entries that the engine has applied, but not made durable.",
         changes=(
-            Change("node/replica/log_trimmer.cc",
+            Change("node/replica/log/log_trimmer.cc",
                    "LogIndex upto = std::min(durable_.index, SpareableByPeers());",
                    "LogIndex upto = std::min(shared_.applied.index, SpareableByPeers());"),
-            Change("node/replica/log_trimmer.cc",
+            Change("node/replica/log/log_trimmer.cc",
                    "  FLOTILLA_CHECK_LE(upto, durable_.index);\n", ""),
         ),
         expected=("the replica stopped itself", "liveness")),
@@ -71,7 +71,7 @@ MUTANTS = [
                    "    FLOTILLA_RETURN_IF_ERROR(open_file_->Sync());\n", ""),
             Change("tests/support/map_state_store.cc",
                    "  FLOTILLA_RETURN_IF_ERROR(Synced(file->Sync()));\n"
-                   "  FLOTILLA_RETURN_IF_ERROR(Synced(disk_.SyncDir(folder_)));\n"
+                   "  FLOTILLA_RETURN_IF_ERROR(Synced(disk_.SyncDir(dir_)));\n"
                    "  FLOTILLA_ASSIGN_OR_RETURN(",
                    "  FLOTILLA_ASSIGN_OR_RETURN("),
         ),
@@ -90,12 +90,12 @@ MUTANTS = [
         name="log_never_forgotten",
         wrong="The log is never compacted.",
         changes=(
-            Change("node/replica/log_trimmer.cc",
+            Change("node/replica/log/log_trimmer.cc",
                    "  if (upto >= compacted_ + context_.options.compact_log_entries) "
                    "Compact(upto);\n",
                    "  if (upto < compacted_) Compact(upto);\n"),
-            Change("node/replica/log_trimmer.cc", "  BeginReleasingLog();\n", ""),
-            Change("node/replica/log_trimmer.cc",
+            Change("node/replica/log/log_trimmer.cc", "  BeginReleasingLog();\n", ""),
+            Change("node/replica/log/log_trimmer.cc",
                    "  if (compacted_ < upto) {\n",
                    "  if (upto < compacted_) {\n"),
         ),
@@ -104,11 +104,11 @@ MUTANTS = [
         name="snapshot_resumed_where_the_sender_was",
         wrong="After an interruption the sender goes on behind what the receiver lacks.",
         changes=(
-            Change("node/replica/snapshot_sender.cc",
+            Change("node/replica/snapshots/snapshot_sender.cc",
                    "  if (offset < transfer.acknowledged) transfer.next = offset;\n", ""),
-            Change("node/replica/snapshot_sender.cc",
+            Change("node/replica/snapshots/snapshot_sender.cc",
                    "      if (!transfer.busy) transfer.next = transfer.acknowledged;\n", ""),
-            Change("node/replica/snapshot_sender.cc",
+            Change("node/replica/snapshots/snapshot_sender.cc",
                    "  transfer.next = transfer.acknowledged;\n"
                    "  const LogIndex index", "  const LogIndex index"),
         ),
@@ -117,12 +117,12 @@ MUTANTS = [
         name="snapshot_of_another_goes_on",
         wrong="The bytes of one snapshot are taken for the rest of another.",
         changes=(
-            Change("node/replica/snapshot_receiver.cc",
+            Change("node/replica/snapshots/snapshot_receiver.cc",
                    "  return transfer_->id == offer.transfer && "
                    "transfer_->from == offer.from.node &&\n"
                    "         transfer_->manifest == manifest;",
                    "  return offer.group == group_ && manifest.group == group_;"),
-            Change("node/replica/snapshot_receiver.cc",
+            Change("node/replica/snapshots/snapshot_receiver.cc",
                    "      transfer_->term = std::max(transfer_->term, offer.term);\n",
                    "      transfer_->term = std::max(transfer_->term, offer.term);\n"
                    "      transfer_->id = offer.transfer;\n"

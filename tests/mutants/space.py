@@ -5,8 +5,11 @@ from mutants import mutant
 GARBAGE = ("bytes of garbage",)
 
 MUTANTS = [
+    mutant("tombstone_dropped_too_early", "LevelDB drops a tombstone that still hides a value.",
+           "storage/leveldb/leveldb_tombstones.cc", "return with_key.back() != last;",
+           "return false;", ("a deleted row is back", "a view has other rows"), "transactions"),
     mutant("followers_keep_garbage", "Only leaders reclaim space.",
-           "node/replica/log_trimmer.cc",
+           "node/replica/log/log_trimmer.cc",
            "  MaybeReclaimSpace();\n", "  if (shared_.IsLeader()) MaybeReclaimSpace();\n", GARBAGE),
     mutant("garbage_waits_for_a_full_disk", "Space comes back only when the disk is nearly full.",
            "node/state/space_reclaimer.cc",

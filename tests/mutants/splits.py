@@ -8,7 +8,7 @@ MUTANTS = [
         wrong="The parent gives nothing up, so that two shards serve the same slots.",
         changes=(
             Change("kv/apply/state_machine.cc",
-                   "  own.arc.last.value = split.at.value - 1;\n", ""),
+                   "  own.slot_range.last.value = split.at.value - 1;\n", ""),
         ),
         expected=("has no owner, or more than one", "not linearizable", "versions")),
     Mutant(
@@ -16,8 +16,8 @@ MUTANTS = [
         wrong="A read is served from rows that the shard no longer owns.",
         changes=(
             Change("kv/apply/read.cc",
-                   "return arc.IsWholeRing() || arc.Contains(sharding::SlotOf(key));",
-                   "return arc.first <= arc.last || key.empty();"),
+                   "return slot_range.HasAllSlots() || slot_range.Contains(sharding::SlotOf(key));",
+                   "return slot_range.first <= slot_range.last || key.empty();"),
         ),
         expected=("not linearizable", "versions")),
     Mutant(
@@ -49,7 +49,7 @@ MUTANTS = [
         name="child_log_begins_late",
         wrong="A child's log begins one entry behind its state.",
         changes=(
-            Change("node/replica/shard_splitter.cc",
+            Change("node/replica/split/shard_splitter.cc",
                    "  start.raft.snapshot = shared_.applied.Meta();\n",
                    "  start.raft.snapshot = shared_.applied.Meta();\n"
                    "  ++start.raft.snapshot.index;\n"),
@@ -59,7 +59,7 @@ MUTANTS = [
         name="child_led_by_whoever_leads_the_parent",
         wrong="A leader elected since the split leads the child in the term of the one before.",
         changes=(
-            Change("node/replica/shard_splitter.cc",
+            Change("node/replica/split/shard_splitter.cc",
                    "  if (shared_.core.term() == shared_.applied.term) {\n",
                    "  if (shared_.core.term() >= shared_.applied.term) {\n"),
         ),
@@ -68,7 +68,7 @@ MUTANTS = [
         name="child_copied_before_the_flush",
         wrong="The copy that becomes the child's state lacks what was not flushed.",
         changes=(
-            Change("node/replica/shard_splitter.cc",
+            Change("node/replica/split/shard_splitter.cc",
                    "  if (!flushed) return;\n",
                    "  (void)flushed;\n"),
         ),
@@ -77,7 +77,7 @@ MUTANTS = [
         name="draft_named_before_it_is_durable",
         wrong="The child's replica is named in the log before its state is durable.",
         changes=(
-            Change("node/replica/child_preparation.cc",
+            Change("node/replica/split/child_preparation.cc",
                    "  if (durable.index < index) return std::nullopt;\n", "  (void)index;\n"),
         ),
         expected=("stopped itself",)),
@@ -85,7 +85,7 @@ MUTANTS = [
         name="draft_of_what_was_flushed_before",
         wrong="The draft of a child lacks what was applied and not flushed when it was begun.",
         changes=(
-            Change("node/replica/shard_splitter.cc",
+            Change("node/replica/split/shard_splitter.cc",
                    "  if (trimmer_.EnsureFlushed(*upto)) child_.Flushed();\n",
                    "  child_.Flushed();\n"),
         ),
@@ -94,11 +94,11 @@ MUTANTS = [
         name="child_made_twice",
         wrong="A replica that began empty is replaced by the one that its parent's replica makes.",
         changes=(
-            Change("node/replica/shard_splitter.cc",
+            Change("node/replica/split/shard_splitter.cc",
                    "  return shared_.applied.index > index || (shared_.applied.index == "
                    "index && !OwesChild());\n",
                    "    return shared_.applied.index >= index;\n"),
-            Change("node/replica/shard_splitter.cc",
+            Change("node/replica/split/shard_splitter.cc",
                    "         "
                    "!context_.host.IsSettled(shared_.applied.last_split->child.shard, "
                    "shared_.self.replica);\n",
@@ -134,9 +134,9 @@ MUTANTS = [
         wrong="What was measured of a shard before it was split counts for what is left of it.",
         changes=(
             Change("node/placement/load_watch.cc",
-                   "  if (!(claim.descriptor.arc == measured.arc)) "
-                   "measured = {.arc = claim.descriptor.arc};\n",
-                   "  measured.arc = claim.descriptor.arc;\n"),
+                   "  if (!(claim.descriptor.slot_range == measured.slot_range))\n    "
+                   "measured = {.slot_range = claim.descriptor.slot_range};\n",
+                   "  measured.slot_range = claim.descriptor.slot_range;\n"),
         ),
         expected=("was not measured since it is so", "leaves a side without any")),
     Mutant(
@@ -144,8 +144,8 @@ MUTANTS = [
         wrong="The clean-up takes the first slot of the arc for a neighbour's.",
         changes=(
             Change("kv/apply/sweep.cc",
-                   "if (applied.descriptor.arc.Contains(sharding::SlotOf(UserKey(row_key)))) {",
-                   "if (applied.descriptor.arc.IsCutBy(sharding::SlotOf(UserKey(row_key)))) {"),
+                   "applied.descriptor.slot_range.Contains(sharding::SlotOf(UserKey(row_key))))",
+                   "applied.descriptor.slot_range.IsCutBy(sharding::SlotOf(UserKey(row_key))))"),
         ),
         expected=("not linearizable", "versions")),
 ]

@@ -26,7 +26,7 @@ MUTANTS = [
         wrong="A write that was proposed is reported as one that did not happen when its node "
               "stops.",
         changes=(
-            Change("node/replica/replica_requests.cc",
+            Change("node/replica/serving/replica_requests.cc",
                    "  unknown.outcome = Outcome::kUnknown;\n",
                    "  unknown.outcome = Outcome::kNotApplied;\n"),
         ),

@@ -5,9 +5,9 @@ from mutants import Change, Mutant
 FORBIDDEN = ("no policy in force allows", "every policy in force allows")
 FOREIGN = ("in another's session",)
 
-AUTH = "server/access/auth_context.cc"
-EDITOR = "server/access/policy_editor.cc"
-WATCH = "server/access/policy_watch.cc"
+AUTH = "server/core/access/auth_context.cc"
+EDITOR = "server/core/access/policy_editor.cc"
+WATCH = "server/core/access/policy_watch.cc"
 
 
 def mutant(name, wrong, file, old, new, expected=FORBIDDEN):
@@ -16,7 +16,7 @@ def mutant(name, wrong, file, old, new, expected=FORBIDDEN):
 
 MUTANTS = [
     mutant("lease_lasts_twice_as_long", "A node that is cut off serves by its policy for too long.",
-           "server/access/guard.cc", "confirmed_ + max_age_", "confirmed_ + 2 * max_age_"),
+           "server/core/access/guard.cc", "confirmed_ + max_age_", "confirmed_ + 2 * max_age_"),
     mutant("saved_policy_counts_as_confirmed", "A restarted node serves by the policy in its file.",
            WATCH, "Adopt(*saved)) unsaved_.clear();",
            "Adopt(*saved)) guard_.Confirm(guard_.clock().Now());"),
@@ -28,7 +28,8 @@ MUTANTS = [
     mutant("old_policy_opens_sessions", "A node that has missed `auth enable` checks no seals.",
            AUTH, "FLOTILLA_RETURN_IF_ERROR(guard_->CheckCertain());", "", FOREIGN),
     mutant("revoked_token_opens_sessions", "A node that is cut off from the policy opens sessions.",
-           "server/gateway/gateway.cc", "guard() != nullptr && !guard()->IsCertain()", "false"),
+           "server/core/gateway/gateway.cc",
+           "guard() != nullptr && !guard()->IsCertain()", "false"),
     mutant("policy_is_replaced_blindly", "Of two changes at once, the later undoes the earlier.",
            EDITOR, "before == 0 ? kv::Condition::Kind::kAbsent : kv::Condition::Kind::kValue",
            "before == 0 ? kv::Condition::Kind::kAbsent : kv::Condition::Kind::kExists",
@@ -37,7 +38,7 @@ MUTANTS = [
            EDITOR, "if (!reply.result.conditions_held) return Apply(edit);", "",
            ("an acknowledged change is lost", *FORBIDDEN)),
     mutant("retried_change_is_made_again", "A change's retry undoes what came after its first try.",
-           "server/access/policy_changes.cc",
+           "server/core/access/policy_changes.cc",
            "if (Contains(recent, request.change_id())) return absl::OkStatus();", "",
            ("makes a change again",)),
     mutant("open_range_authorized_as_one_key",
@@ -48,7 +49,8 @@ MUTANTS = [
            "  const bool is_one_key = use.range_end == nullptr || use.range_end->empty();\n"
            "  const KeyRange range{use.key, is_one_key ? successor : *use.range_end};"),
     mutant("failed_poll_renews_lease", "A poll that fails confirms the policy.",
-           "server/access/policy_watch.cc", "if (!revision.ok() || asked_at < confirmed_) return;",
+           "server/core/access/policy_watch.cc",
+           "if (!revision.ok() || asked_at < confirmed_) return;",
            "if (asked_at < confirmed_) return;\n"
            "  if (!revision.ok()) return Confirm(asked_at);"),
     mutant("set_get_counts_as_blind_write", "SET with GET needs only the right to write.",
@@ -56,7 +58,7 @@ MUTANTS = [
            "return Is(option, \"get\") || Is(option, \"nx\") || Is(option, \"xx\");",
            "return Is(option, \"nx\") || Is(option, \"xx\");"),
     mutant("removed_role_stays_with_its_users", "Users keep the name of a removed role.",
-           "server/access/policy_changes.cc",
+           "server/core/access/policy_changes.cc",
            "    for (auto& account : *stored_.mutable_accounts()) {\n"
            "      EraseIf(account.mutable_roles(), [&](const auto& one) { return one == "
            "name; });\n"
@@ -64,7 +66,7 @@ MUTANTS = [
            "", ("is not the one before",)),
     mutant("open_connection_outlives_its_token",
            "An open connection ignores the expiry of its token.",
-           "server/access/auth_context.cc",
+           "server/core/access/auth_context.cc",
            "  user_ = user;\n"
            "  until_ = until;\n",
            "  user_ = user;\n"),

@@ -54,7 +54,7 @@ MUTANTS = [
         name="suspect_replica_runs",
         wrong="A replica that lacks acknowledged records takes part as if nothing had happened.",
         changes=(
-            Change("node/replica/replica_start.cc",
+            Change("node/replica/start/replica_start.cc",
                    "  if (group.suspect) {\n",
                    "  if (group.suspect && group.entries.size() > 1'000'000) {\n"),
         ),
@@ -124,8 +124,8 @@ MUTANTS = [
         wrong="A census tells of less than was written before it.",
         changes=(
             Change("storage/wal/log_records.cc",
-                   "                   .sequence = group.sequence(),\n",
-                   "                   .sequence = group.sequence() - group.sequence() % 2,\n"),
+                   ".sequence = group.sequence(),\n",
+                   ".sequence = group.sequence() - group.sequence() % 2,\n"),
         ),
         expected=("persistence", "leader completeness", "stopped itself", "suspect")),
 ]

@@ -9,7 +9,7 @@ from mutants import Change, Mutant
 MISSED = ("gap", "lag", "initial state")
 
 CHANGE_LOG = "kv/rows/change_log.cc"
-HUB = "server/watch/watch_hub.cc"
+HUB = "server/core/watch/watch_hub.cc"
 OPERATIONS = "kv/apply/data_operations.cc"
 
 mutant = functools.partial(mutants.mutant, world="coordination")
@@ -27,7 +27,7 @@ MUTANTS = [
     mutant("cursor_overtakes_events", "A full page moves the cursor behind the unsent events.",
            "kv/history.cc", "if (!page_.has_more) page_.through =", "page_.through =", MISSED),
     mutant("parent_advances_the_child", "The parent's answer moves the child's slots forward too.",
-           "server/watch/change_feeds.cc", "    ChangeFeed rest = feed;\n",
+           "server/core/watch/change_feeds.cc", "    ChangeFeed rest = feed;\n",
            "    ChangeFeed rest = feed;\n"
            "    if (rest.end_) rest.end_ = reply.result.change_pages.front().through;\n", MISSED),
     mutant("child_drops_the_history", "A child has no history from before its split.",
@@ -62,7 +62,7 @@ MUTANTS = [
            "kv/rows/kept_ranges.cc", "if (is_new) kept->second.start = ++scope.revision;",
            "if (is_new) ++scope.revision;", MISSED),
     mutant("watch_does_not_renew", "A range lapses although its watch is open.",
-           "server/watch/range_watch_requests.cc",
+           "server/core/watch/range_watch_requests.cc",
            "part.renew_at = sent + context_.options.renew_interval;",
            "part.renew_at = sent + 100 * context_.options.renew_interval;", ("compacted",)),
     mutant("cursor_survives_a_recovery", "A cursor is accepted under another cluster id.",

@@ -1,5 +1,7 @@
 flotilla_test(node
   SOURCES
+    cluster_join_copies_test.cc
+    cluster_join_fixture.h
     cluster_join_test.cc
     disk_trouble_test.cc
     failing_engine.h
@@ -22,8 +24,8 @@ flotilla_test(node
     placement/balancer_test.cc
     placement/settings_test.cc
     placement/cluster_watch_test.cc
-    placement/directory_reporter_test.cc
-    placement/directory_test.cc
+    placement/metadata_reporter_test.cc
+    placement/metadata_test.cc
     placement/load_balance_test.cc
     placement/load_rig.cc
     placement/load_rig.h
@@ -55,7 +57,7 @@ flotilla_test(node
     requests/divided_get_test.cc
     requests/forwarder_test.cc
     requests/freshness_test.cc
-    requests/lock_queues_test.cc
+    requests/lease_lock_queues_test.cc
     requests/node_requests_test.cc
     requests/pending_reads_test.cc
     requests/pending_writes_test.cc
@@ -65,7 +67,7 @@ flotilla_test(node
     scrub/scrub_pass_test.cc
     scrub/scrubber_test.cc
     state/applier_test.cc
-    state/data_folder_test.cc
+    state/data_dir_test.cc
     state/disk_health_test.cc
     state/outage_watch_test.cc
     state/retired_states_test.cc

@@ -1,151 +1,10 @@
 // Nodes that look for each other, in every order and with every accident that once split a cluster.
 #include "node/cluster_join.h"
 
-#include <map>
-#include <memory>
-#include <set>
-#include <string>
-#include <vector>
-
-#include "node/peer/address_codec.h"
-#include "node/state/recovery_marks.h"
-#include "tests/node/fake_transport.h"
-#include "tests/node/joiner.h"
-#include "tests/simulation/machine/sim_disk.h"
-#include "tests/simulation/machine/sim_world.h"
-#include <gtest/gtest.h>
+#include "tests/node/cluster_join_fixture.h"
 
 namespace flotilla::node {
 namespace {
-
-class ClusterJoinTest : public testing::Test {
- protected:
-  simulation::SimDisk& DiskOf(uint64_t id) {
-    auto& disk = disks_[id];
-    if (disk == nullptr) {
-      disk = std::make_unique<simulation::SimDisk>(id);
-    }
-    return *disk;
-  }
-  Joiner& Start(uint64_t id, const std::vector<uint64_t>& join = {1, 2, 3}, uint32_t initial = 3,
-                const kv::Limits& limits = {}) {
-    std::vector<std::string> addresses;
-    for (const uint64_t other : join) addresses.push_back(AddressOf(other));
-    nodes_[id].reset();
-    nodes_[id] = std::make_unique<Joiner>(world_, DiskOf(id), id, addresses, initial, limits);
-    return *nodes_[id];
-  }
-  // Starts a node with the identity of another, at the address of `place`.
-  Joiner& StartCopy(Identity identity, uint64_t place, std::vector<std::string> join = {}) {
-    Wipe(place);
-    Random random(place);
-    const NodeId node = identity.node;
-    EXPECT_TRUE(DataFolder::Open(DiskOf(place), "/data", node, random)
-                    .value()
-                    ->SaveIdentity(std::move(identity))
-                    .ok());
-    nodes_[place] = std::make_unique<Joiner>(world_, DiskOf(place), node.value(), std::move(join),
-                                             3, kv::Limits(), place);
-    return *nodes_[place];
-  }
-  Identity Recovered(uint64_t id) {
-    Identity identity = nodes_[id]->identity();
-    identity.cluster = RecoveredClusterId(identity.cluster, 0);
-    return identity;
-  }
-  void FormAndServe() {
-    for (const uint64_t id : {1, 2, 3}) Start(id);
-    Run();
-    for (auto& [id, node] : nodes_) node->connected = true;
-    Run();
-  }
-  // Tells all nodes what the directory lists: these nodes, each at the address of its id.
-  void List(const std::vector<uint64_t>& ids) {
-    for (auto& [place, node] : nodes_) {
-      node->listed.clear();
-      for (const uint64_t id : ids) node->listed[NodeId(id)] = AddressOf(id);
-    }
-  }
-  // The places of the nodes that have stopped.
-  std::set<uint64_t> Stopped() const {
-    std::set<uint64_t> places;
-    for (const auto& [place, node] : nodes_) {
-      if (!node->failure.ok()) places.insert(place);
-    }
-    return places;
-  }
-  void Kill(uint64_t id) { nodes_.erase(id); }
-  void Wipe(uint64_t id) {
-    Kill(id);
-    disks_.erase(id);
-  }
-  // Another machine at this address founds a cluster of its own.
-  void ReplaceByStranger(uint64_t id) {
-    Wipe(id);
-    cut_ = {id};
-    Start(id, {id}, 1);
-    Run();
-    cut_.clear();
-  }
-
-  // Carries hellos between live nodes that are not cut off, for this long.
-  void Run(Duration time = std::chrono::seconds(3)) {
-    const Duration end = world_.now() + time;
-    while (world_.now() < end) {
-      world_.RunFor(std::chrono::milliseconds(5));
-      std::vector<uint64_t> ids;
-      for (const auto& [id, node] : nodes_) ids.push_back(id);
-      for (const uint64_t id : ids) Carry(id);
-      DeliverDue();
-    }
-  }
-  void Carry(uint64_t from) {
-    std::vector<FakeTransport::PendingExchange> exchanges;
-    std::swap(exchanges, nodes_[from]->transport.exchanges);
-    for (FakeTransport::PendingExchange& exchange : exchanges) {
-      under_way_.push_back({world_.now() + round_trip_, from, std::move(exchange)});
-    }
-  }
-  void DeliverDue() {
-    std::vector<UnderWay> all = std::exchange(under_way_, {});
-    for (UnderWay& one : all) {
-      if (one.due > world_.now()) {
-        under_way_.push_back(std::move(one));
-      } else if (nodes_.contains(one.from)) {
-        Deliver(one.from, one.exchange);
-      }
-    }
-  }
-  void Deliver(uint64_t from, FakeTransport::PendingExchange& exchange) {
-    absl::StatusOr<std::string> reply = absl::UnavailableError("nobody listens");
-    for (auto& [id, node] : nodes_) {
-      if (AddressOf(id) != exchange.address || cut_.contains(id) || cut_.contains(from)) continue;
-      const absl::StatusOr<Hello> hello = DecodeHello(exchange.hello);
-      ASSERT_TRUE(hello.ok());
-      const absl::StatusOr<Hello> answer = node->join().OnExchange(*hello);
-      reply = answer.ok() ? absl::StatusOr<std::string>(EncodeHello(*answer))
-                          : absl::StatusOr<std::string>(answer.status());
-    }
-    exchange.done(std::move(reply));
-  }
-  bool OneClusterOf(const std::vector<uint64_t>& ids) {
-    std::set<ClusterId> clusters;
-    for (const uint64_t id : ids) clusters.insert(nodes_[id]->identity().cluster);
-    return clusters.size() == 1 && !clusters.begin()->is_none();
-  }
-
-  simulation::SimWorld world_{42};
-  std::map<uint64_t, std::unique_ptr<simulation::SimDisk>> disks_;
-  std::map<uint64_t, std::unique_ptr<Joiner>> nodes_;
-  std::set<uint64_t> cut_;
-  Duration round_trip_{0};
-  struct UnderWay {
-    Duration due;
-    uint64_t from;
-    FakeTransport::PendingExchange exchange;
-  };
-  std::vector<UnderWay> under_way_;
-};
 
 TEST_F(ClusterJoinTest, ThreeEmptyNodesFormOneCluster) {
   for (const uint64_t id : {3, 1, 2}) Start(id);
@@ -153,11 +12,17 @@ TEST_F(ClusterJoinTest, ThreeEmptyNodesFormOneCluster) {
   EXPECT_TRUE(OneClusterOf({1, 2, 3}));
   for (const uint64_t id : {1, 2, 3}) {
     EXPECT_EQ(nodes_[id]->joined, 1);
-    EXPECT_EQ(nodes_[id]->identity().founders.size(), 3u);
+    EXPECT_EQ(nodes_[id]->identity().initial_members.size(), 3u);
   }
 }
 
-// Each asks anew every tenth of a second.
+TEST_F(ClusterJoinTest, ASlowPeerIsNotAskedAgainBeforeItAnswers) {
+  round_trip_ = std::chrono::milliseconds(900);
+  Start(1, {1, 2}, 2);
+  Run(round_trip_ / 2);
+  EXPECT_EQ(under_way_.size(), 1u);
+}
+
 TEST_F(ClusterJoinTest, NodesFarFromEachOtherFormACluster) {
   round_trip_ = std::chrono::milliseconds(900);
   for (const uint64_t id : {3, 1, 2}) Start(id);
@@ -172,7 +37,7 @@ TEST_F(ClusterJoinTest, ASingleNodeFormsItsClusterAlone) {
 }
 
 // An operator may start it by the line that has always worked, and its disk is lost or not mounted.
-TEST_F(ClusterJoinTest, ASoleFounderThatLostItsDiskFoundsNoSecondCluster) {
+TEST_F(ClusterJoinTest, ASoleInitialNodeThatLostItsDiskFoundsNoSecondCluster) {
   Start(1, {1}, 1);
   Run();
   Start(2, {1}, 1);
@@ -221,7 +86,7 @@ TEST_F(ClusterJoinTest, DifferentLimitsFormNothingAndAreNamed) {
       << nodes_[1]->join().Describe();
 }
 
-TEST_F(ClusterJoinTest, AFounderBeginsWithTheClustersLimitsWhateverItsOwnAreByThen) {
+TEST_F(ClusterJoinTest, AnInitialNodeBeginsWithTheClustersLimitsWhateverItsOwnAreByThen) {
   for (const uint64_t id : {1, 2, 3}) Start(id);
   cut_ = {3};
   Run(std::chrono::milliseconds(50));
@@ -253,7 +118,7 @@ TEST_F(ClusterJoinTest, ARestartRejoinsWithTheSameLine) {
   EXPECT_EQ(nodes_[2]->identity().cluster, cluster);
 }
 
-TEST_F(ClusterJoinTest, AFounderThatDiedBeforeItHeardLearnsLater) {
+TEST_F(ClusterJoinTest, AnInitialNodeThatDiedBeforeItHeardLearnsLater) {
   for (const uint64_t id : {1, 2, 3}) Start(id);
   world_.RunFor(std::chrono::milliseconds(5));
   // Node 1 forms as soon as both answers are in; the others are cut off at that moment.
@@ -268,7 +133,7 @@ TEST_F(ClusterJoinTest, AFounderThatDiedBeforeItHeardLearnsLater) {
   EXPECT_TRUE(OneClusterOf({1, 2, 3}));
 }
 
-TEST_F(ClusterJoinTest, AWipedFounderIsRefusedByName) {
+TEST_F(ClusterJoinTest, AWipedInitialNodeIsRefusedByName) {
   for (const uint64_t id : {1, 2, 3}) Start(id);
   Run();
   Wipe(3);
@@ -276,7 +141,7 @@ TEST_F(ClusterJoinTest, AWipedFounderIsRefusedByName) {
   Run();
   EXPECT_EQ(nodes_[3]->joined, 0);
   EXPECT_TRUE(nodes_[3]->identity().cluster.is_none());
-  // It asks, and is refused; or it hears the founders, and knows by itself.
+  // It asks, and is refused; or it hears the initial nodes, and knows by itself.
   const bool told = !nodes_[3]->failure.ok() ||
                     nodes_[3]->join().Describe().find("new node id") != std::string::npos;
   EXPECT_TRUE(told) << nodes_[3]->join().Describe();
@@ -297,13 +162,13 @@ TEST_F(ClusterJoinTest, AWipedFormerDoesNotFormASecondClusterBesideTheFirst) {
   EXPECT_EQ(nodes_[2]->identity().cluster, cluster);
 }
 
-TEST_F(ClusterJoinTest, ALaterNodeJoinsWithoutBeingAFounder) {
+TEST_F(ClusterJoinTest, ALaterNodeJoinsWithoutBeingAnInitialNode) {
   for (const uint64_t id : {1, 2, 3}) Start(id);
   Run();
   Start(4);
   Run();
   EXPECT_TRUE(OneClusterOf({1, 2, 3, 4}));
-  EXPECT_EQ(nodes_[4]->identity().founders.size(), 3u);
+  EXPECT_EQ(nodes_[4]->identity().initial_members.size(), 3u);
   EXPECT_TRUE(nodes_[1]->addresses.contains(NodeId(4)));
 }
 
@@ -320,7 +185,7 @@ TEST_F(ClusterJoinTest, LaterNodesMeetThoughNobodyListsThem) {
 }
 
 // Found by the simulator: the one could not be given a replica by the other, for ever.
-TEST_F(ClusterJoinTest, NodesThatMissedEachOtherMeetThroughTheDirectory) {
+TEST_F(ClusterJoinTest, NodesThatMissedEachOtherMeetThroughTheMetadata) {
   for (const uint64_t id : {1, 2, 3}) Start(id);
   Run();
   Start(4, {1, 2, 3});
@@ -342,7 +207,7 @@ TEST_F(ClusterJoinTest, NodesThatMissedEachOtherMeetThroughTheDirectory) {
   EXPECT_EQ(nodes_[5]->addresses[NodeId(4)].peer_address, AddressOf(4));
 }
 
-TEST_F(ClusterJoinTest, ASilentPeerIsForgottenUnlessTheDirectoryOrAGroupHasIt) {
+TEST_F(ClusterJoinTest, ASilentPeerIsForgottenUnlessTheMetadataOrAGroupHasIt) {
   FormAndServe();
   Kill(3);
   nodes_[1]->except = nodes_[2]->except = {NodeId(3)};
@@ -378,7 +243,7 @@ TEST_F(ClusterJoinTest, NodesOfTwoClustersRefuseEachOther) {
   EXPECT_EQ(reply.status().code(), absl::StatusCode::kFailedPrecondition);
 }
 
-TEST_F(ClusterJoinTest, ANodeWithTheFolderOfAnotherClusterIsToldSo) {
+TEST_F(ClusterJoinTest, ANodeWithTheDirOfAnotherClusterIsToldSo) {
   Start(3, {3}, 1);
   Run();
   Kill(3);
@@ -446,144 +311,6 @@ TEST_F(ClusterJoinTest, AnotherMachineUnderALaterNodesIdIsRefused) {
   EXPECT_NE(reply.status().message().find("node id that was never used"), std::string::npos);
   EXPECT_EQ(nodes_[1]->addresses[NodeId(4)], real.self);
   EXPECT_TRUE(nodes_[1]->join().OnExchange(real).ok());
-}
-
-TEST_F(ClusterJoinTest, APeerThatMovedIsFoundAgain) {
-  for (const uint64_t id : {1, 2, 3}) Start(id);
-  Run();
-  Hello moved = nodes_[2]->join().LocalHello();
-  moved.self.peer_address = "elsewhere:1";
-  ASSERT_TRUE(nodes_[1]->join().OnExchange(moved).ok());
-  EXPECT_EQ(nodes_[1]->addresses[NodeId(2)].peer_address, "elsewhere:1");
-}
-
-TEST_F(ClusterJoinTest, ARecoveredCopyStopsNoNodeWhateverItListsAndWhoeverIsDown) {
-  FormAndServe();
-  const Identity copy = Recovered(3);
-  StartCopy(copy, 4);
-  Run();
-  StartCopy(copy, 4, {AddressOf(1), AddressOf(2), AddressOf(3)});
-  Run();
-  for (auto& [place, node] : nodes_) EXPECT_TRUE(node->failure.ok()) << node->failure;
-  Kill(3);
-  for (const uint64_t id : {1, 2}) Start(id);
-  Run(std::chrono::seconds(20));
-  for (auto& [place, node] : nodes_) EXPECT_TRUE(node->failure.ok()) << node->failure;
-  EXPECT_EQ(nodes_[1]->addresses[NodeId(3)].peer_address, AddressOf(3));
-}
-
-TEST_F(ClusterJoinTest, ARecoveryBehindAPartitionStopsTheMajorityOnceThatHeals) {
-  FormAndServe();
-  List({1, 2, 3});
-  cut_ = {1};
-  for (const uint64_t id : {2, 3}) nodes_[id]->except = {NodeId(1)};
-  StartCopy(Recovered(1), 1);
-  Run(std::chrono::seconds(20));
-  EXPECT_TRUE(Stopped().empty());
-  cut_.clear();
-  Run(std::chrono::seconds(2));
-  EXPECT_EQ(Stopped(), (std::set<uint64_t>{2, 3}));
-  EXPECT_NE(nodes_[2]->failure.message().find("keep this data directory"), std::string::npos);
-}
-
-TEST_F(ClusterJoinTest, LostNodesThatRestartStopWithoutHearingFromTheDirectory) {
-  FormAndServe();
-  StartCopy(Recovered(1), 1);
-  for (const uint64_t id : {2, 3}) Start(id, {});
-  Run(std::chrono::milliseconds(100));
-  EXPECT_EQ(Stopped(), (std::set<uint64_t>{2, 3}));
-}
-
-TEST_F(ClusterJoinTest, ASurvivorThatIsNoFounderStopsThoseWhoKnowItsAddress) {
-  FormAndServe();
-  Start(4);
-  Run();
-  StartCopy(Recovered(4), 4);
-  Kill(1);
-  Start(2, {1, 2, 4});
-  Start(3).listed = {{NodeId(4), AddressOf(4)}};
-  Run();
-  EXPECT_EQ(Stopped(), (std::set<uint64_t>{2, 3}));
-}
-
-TEST_F(ClusterJoinTest, ARecoveredCopyAtAnotherNodesAddressStopsNobody) {
-  FormAndServe();
-  List({1, 2});
-  for (const uint64_t id : {1, 2}) nodes_[id]->except = {NodeId(3)};
-  StartCopy(Recovered(2), 3);
-  Run(std::chrono::seconds(20));
-  EXPECT_TRUE(Stopped().empty());
-  // After a restart they know only the founders.
-  for (const uint64_t id : {1, 2}) Start(id);
-  Run(std::chrono::seconds(20));
-  EXPECT_TRUE(Stopped().empty());
-  EXPECT_NE(nodes_[2]->join().Describe().find("recovered data directory"), std::string::npos);
-}
-
-TEST_F(ClusterJoinTest, ARecoveredCopyAtItsNodesFormerAddressStopsNobody) {
-  FormAndServe();
-  List({1, 2});
-  // For node 1 it was removed, and for node 2 it has moved.
-  nodes_[2]->listed[NodeId(3)] = AddressOf(4);
-  for (const uint64_t id : {1, 2}) nodes_[id]->connected = false;
-  StartCopy(Recovered(3), 3);
-  Run(std::chrono::seconds(20));
-  EXPECT_TRUE(Stopped().empty());
-}
-
-TEST_F(ClusterJoinTest, ANodeThatOnePeerTakesForACopyStaysWhileAnotherIsConnected) {
-  FormAndServe();
-  // Node 1 loses the original, and meets the copy first.
-  cut_ = {3};
-  nodes_[1]->except = {NodeId(3)};
-  nodes_[3]->except = {NodeId(1)};
-  StartCopy(nodes_[3]->identity(), 4);
-  Run();
-  ASSERT_EQ(nodes_[1]->addresses[NodeId(3)].peer_address, AddressOf(4));
-  nodes_[1]->except.clear();
-  nodes_[4]->connected = true;
-  nodes_[4]->except = {NodeId(2)};
-  cut_.clear();
-  Run(std::chrono::seconds(30));
-  EXPECT_TRUE(Stopped().empty());
-  nodes_[4]->connected = false;
-  Run(std::chrono::seconds(30));
-  EXPECT_EQ(Stopped(), std::set<uint64_t>{4});
-}
-
-TEST_F(ClusterJoinTest, APlainCopyBesideItsOriginalTakesNothingOverAndStops) {
-  FormAndServe();
-  StartCopy(nodes_[3]->identity(), 4);
-  Run(std::chrono::seconds(30));
-  EXPECT_TRUE(absl::IsFailedPrecondition(nodes_[4]->failure));
-  EXPECT_NE(nodes_[4]->failure.message().find("already runs at n3"), std::string::npos);
-  for (const uint64_t id : {1, 2, 3}) EXPECT_TRUE(nodes_[id]->failure.ok());
-  for (const uint64_t id : {1, 2}) {
-    EXPECT_EQ(nodes_[id]->addresses[NodeId(3)].peer_address, AddressOf(3));
-  }
-}
-
-TEST_F(ClusterJoinTest, ANodeThatHasMovedOutwaitsItsDeadConnections) {
-  FormAndServe();
-  const Identity identity = nodes_[3]->identity();
-  Kill(3);
-  StartCopy(identity, 4);
-  Run(std::chrono::seconds(30));
-  nodes_[1]->connected = false;
-  Run();
-  EXPECT_TRUE(nodes_[4]->failure.ok()) << nodes_[4]->failure;
-  EXPECT_EQ(nodes_[1]->addresses[NodeId(3)].peer_address, AddressOf(4));
-}
-
-TEST_F(ClusterJoinTest, AConnectedPeerMayAdvertiseAnotherOfItsAddresses) {
-  FormAndServe();
-  const Identity identity = nodes_[3]->identity();
-  Kill(3);
-  StartCopy(identity, 4);
-  // It listens where it did before.
-  nodes_[3] = std::move(nodes_.extract(4).mapped());
-  Run();
-  EXPECT_EQ(nodes_[1]->addresses[NodeId(3)].peer_address, AddressOf(4));
 }
 
 TEST_F(ClusterJoinTest, NoCommonProtocolVersionIsRefused) {

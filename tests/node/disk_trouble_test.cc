@@ -5,7 +5,7 @@
 
 #include "gtest/gtest.h"
 #include "kv/cluster_version.h"
-#include "kv/directory/directory.h"
+#include "kv/metadata/metadata.h"
 #include "tests/node/node_rig.h"
 
 namespace flotilla::node {
@@ -16,11 +16,11 @@ using std::chrono::seconds;
 
 class DiskTroubleTest : public ::testing::Test {
  protected:
-  // Starts three nodes, of which `bad_` leads the directory and a shard.
+  // Starts three nodes, of which `bad_` leads the metadata shard and a shard.
   void Start() {
     for (uint64_t id = 1; id <= 3; ++id) rig_.Start(id);
     Run(seconds(15));
-    bad_ = rig_.LeaderOf(kv::kDirectoryShard);
+    bad_ = rig_.LeaderOf(kv::kMetadataShard);
     good_ = bad_ % 3 + 1;
     ASSERT_GT(LeadersOn(bad_), 1);
   }
@@ -31,7 +31,7 @@ class DiskTroubleTest : public ::testing::Test {
   }
   DiskCondition ConditionOf(uint64_t id) { return rig_.node(id)->Status().disk.condition; }
   int LeadersOn(uint64_t id) {
-    int leaders = rig_.LeaderOf(kv::kDirectoryShard) == id ? 1 : 0;
+    int leaders = rig_.LeaderOf(kv::kMetadataShard) == id ? 1 : 0;
     for (uint64_t shard = 1; shard <= 3; ++shard)
       leaders += rig_.LeaderOf(ShardId(shard)) == id ? 1 : 0;
     return leaders;
@@ -102,7 +102,7 @@ TEST_F(DiskTroubleTest, ANodeWithAHungDiskServesShardsThatHaveSplitSince) {
   Start();
   Hang(bad_);
   Run(seconds(15));
-  rig_.node(rig_.LeaderOf(kv::kDirectoryShard))
+  rig_.node(rig_.LeaderOf(kv::kMetadataShard))
       ->BeginOperation(sharding::SplitShard{ShardId(1), sharding::Slot{1}}, [](const auto&) {});
   Run(seconds(5));
   ASSERT_EQ(rig_.node(good_)->ShardMap().size(), 4u);

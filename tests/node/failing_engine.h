@@ -48,8 +48,8 @@ class FailingEngine : public storage::Engine {
     engine_->SetDurableListener(std::move(listener));
   }
   storage::DurablePoint Durable() const override { return engine_->Durable(); }
-  absl::StatusOr<std::string> Checkpoint(const std::string& folder) override {
-    return engine_->Checkpoint(folder);
+  absl::StatusOr<std::string> Checkpoint(const std::string& dir) override {
+    return engine_->Checkpoint(dir);
   }
   absl::StatusOr<storage::SpaceUse> MeasureSpace() const override {
     return engine_->MeasureSpace();
@@ -74,21 +74,21 @@ class FailingEngineSource : public storage::EngineSource {
   FailingEngineSource(std::unique_ptr<storage::EngineSource> engines, const absl::Status& error)
       : engines_(std::move(engines)), error_(error) {}
 
-  absl::StatusOr<std::unique_ptr<storage::Engine>> Open(const std::string& folder,
+  absl::StatusOr<std::unique_ptr<storage::Engine>> Open(const std::string& dir,
                                                         std::string_view note,
                                                         bool create) override {
     if (!error_.ok()) return error_;
-    absl::StatusOr<std::unique_ptr<storage::Engine>> engine = engines_->Open(folder, note, create);
+    absl::StatusOr<std::unique_ptr<storage::Engine>> engine = engines_->Open(dir, note, create);
     if (!engine.ok()) return engine.status();
-    newest_[folder.substr(0, folder.rfind('/'))] = engine->get();
+    newest_[dir.substr(0, dir.rfind('/'))] = engine->get();
     return std::make_unique<FailingEngine>(*std::move(engine), error_);
   }
   absl::StatusOr<std::unique_ptr<storage::StateReader>> OpenReadOnly(
-      const std::string& folder, std::string_view note) override {
-    return engines_->OpenReadOnly(folder, note);
+      const std::string& dir, std::string_view note) override {
+    return engines_->OpenReadOnly(dir, note);
   }
-  // The engine that was opened last in a shard's folder. It must still be open.
-  storage::Engine& NewestIn(const std::string& shard_folder) { return *newest_.at(shard_folder); }
+  // The engine that was opened last in a shard's directory. It must still be open.
+  storage::Engine& NewestIn(const std::string& shard_dir) { return *newest_.at(shard_dir); }
 
  private:
   const std::unique_ptr<storage::EngineSource> engines_;

@@ -33,17 +33,17 @@ class Joiner : public ClusterJoin::Listener {
         executor_(world, clock_, static_cast<simulation::NodeIndex>(id), {}, Random(id)) {
     // Every process of a node draws anew, as a real one does.
     Random random(world.Stream("joiner", world.events() * 100 + id));
-    auto folder = DataFolder::Open(disk, "/data", NodeId(id), random);
-    EXPECT_TRUE(folder.ok()) << folder.status();
-    folder_ = *std::move(folder);
+    auto dir = DataDir::Open(disk, "/data", NodeId(id), random);
+    EXPECT_TRUE(dir.ok()) << dir.status();
+    dir_ = *std::move(dir);
     Hello hello;
-    hello.self = {NodeId(id), folder_->identity().incarnation, AddressOf(place == 0 ? id : place),
+    hello.self = {NodeId(id), dir_->identity().incarnation, AddressOf(place == 0 ? id : place),
                   "client"};
     hello.initial_nodes = initial_nodes;
     hello.plan = {.shards = 1, .limits = limits, .session_limits = {}};
     hello.join = std::move(join);
     std::sort(hello.join.begin(), hello.join.end());
-    join_ = std::make_unique<ClusterJoin>(std::move(hello), *folder_, clock_, executor_, transport,
+    join_ = std::make_unique<ClusterJoin>(std::move(hello), *dir_, clock_, executor_, transport,
                                           logger_, random.Split(), *this);
     join_->Start();
   }
@@ -61,13 +61,13 @@ class Joiner : public ClusterJoin::Listener {
   void OnClusterVersion(uint32_t) override {}
 
   ClusterJoin& join() { return *join_; }
-  const Identity& identity() const { return folder_->identity(); }
+  const Identity& identity() const { return dir_->identity(); }
 
   FakeTransport transport;
   bool connected = false;   // to all whom it knows
   std::set<NodeId> except;  // but not to these
   std::set<NodeId> in_groups;
-  // What the directory says.
+  // What the metadata shard says.
   std::map<NodeId, std::string> listed;
   std::map<NodeId, Incarnation> disks;
   int joined = 0;
@@ -78,7 +78,7 @@ class Joiner : public ClusterJoin::Listener {
   simulation::SimClock clock_;
   simulation::SimExecutor executor_;
   NullLogger logger_;
-  std::unique_ptr<DataFolder> folder_;
+  std::unique_ptr<DataDir> dir_;
   std::unique_ptr<ClusterJoin> join_;
 };
 

@@ -68,7 +68,7 @@ absl::Status NodeRig::TryStart(uint64_t id) {
       engine_errors_[id]);
   NodeOptions options;
   options.node = NodeId(id);
-  options.data_folder = "/data";
+  options.data_dir = "/data";
   options.initial_nodes = initial_;
   for (uint64_t i = 1; i <= initial_; ++i) options.join.push_back(PeerAddress(i));
   options.advertise_peer = PeerAddress(id);
@@ -135,7 +135,7 @@ uint64_t NodeRig::LeaderOf(ShardId shard) {
   for (const auto& [id, process] : processes_) {
     if (process == nullptr) continue;
     NodeStatus status = process->node->Status();
-    if (status.directory.replica) status.replicas.push_back(*std::move(status.directory.replica));
+    if (status.metadata.replica) status.replicas.push_back(*std::move(status.metadata.replica));
     for (const ReplicaStatus& replica : status.replicas) {
       const bool leads = replica.shard == shard && replica.raft.role == raft::Role::kLeader;
       if (!leads || replica.raft.term < newest) continue;

@@ -2,6 +2,8 @@
 #include "node/node.h"
 
 #include <algorithm>
+#include <string_view>
+#include <utility>
 
 #include "tests/node/node_rig.h"
 #include <gtest/gtest.h>
@@ -144,7 +146,8 @@ TEST(Node, AStaleReadSaysHowOldItMayBe) {
   EXPECT_LE(read.lag, std::chrono::milliseconds(3300));
 }
 
-// Without its segments it looked new: a founder founded again and forgot what it had promised.
+// Without its segments it looked new: an initial node bootstrapped again and forgot what it had
+// promised.
 TEST(Node, AMemberWhoseSegmentsAreGoneDoesNotStart) {
   NodeRig rig(20);
   rig.StartAll();
@@ -265,6 +268,34 @@ TEST(Node, AWriteThatFindsTheDiskFullWhenItIsAppliedWaitsForSpace) {
 
   disk.SetOptions({});
   EXPECT_EQ(rig.Get(1, "k"), "v");
+}
+
+TEST(Node, ANearlyFullDiskCountsAllRepliesThatASessionWouldStore) {
+  constexpr uint64_t kReserve = 64 << 20;
+  NodeRig rig(16, 1, 1, [](NodeOptions& options) { options.disk_reserve_bytes = kReserve; });
+  rig.StartAll();
+  ASSERT_TRUE(rig.AwaitLeader());
+  for (const char* key : {"a", "b", "c"}) {
+    ASSERT_TRUE(rig.Put(1, key, std::string(600'000, 'v')).error.ok());
+  }
+  // This leaves room to write two of those values again between two checks of the disk.
+  simulation::SimDisk& disk = rig.machine(1).disk();
+  const auto refusal_of = [&](kv::Operation operation) {
+    disk.SetCapacity(disk.UsedBytes() + kReserve / 8 * 3 + 8 * 1'600'000);
+    rig.RunUntil([] { return false; }, std::chrono::seconds(2));
+    return rig.Write(1, {.operation = std::move(operation)}).error.reason;
+  };
+  const auto multi = [](const std::string& command, std::string_view keys) {
+    kv::redis::Call call{.commands = {{"del", "{a}other"}}, .is_transaction = true};
+    for (const char key : keys) call.commands.push_back({command, std::string(1, key)});
+    return call;
+  };
+  EXPECT_EQ(refusal_of(kv::BeginTxn{{.call = multi("get", "ab")}}), Reason::kNone);
+  EXPECT_EQ(refusal_of(kv::BeginTxn{{.call = multi("get", "abc")}}), Reason::kDiskFull);
+  for (const char* command : {"get", "getex"}) {
+    EXPECT_EQ(refusal_of(multi(command, "aa")), Reason::kNone) << command;
+    EXPECT_EQ(refusal_of(multi(command, "aaa")), Reason::kDiskFull) << command;
+  }
 }
 
 TEST(Node, AGracefulStopHandsLeadershipOver) {

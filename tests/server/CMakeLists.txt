@@ -1,39 +1,39 @@
 flotilla_test(server
   SOURCES
-    access_test.cc
-    available_memory_test.cc
-    bound_sockets_test.cc
-    configuration_test.cc
-    crash_handler_test.cc
-    descriptor_budget_test.cc
+    core/access_test.cc
+    config/available_memory_test.cc
+    network/bound_sockets_test.cc
+    config/configuration_test.cc
+    process/crash_handler_test.cc
+    process/descriptor_budget_test.cc
     fake_node.h
-    gateway_test.cc
-    http_api_test.cc
-    http_endpoint_test.cc
+    core/gateway_test.cc
+    core/http_api_test.cc
+    network/http_endpoint_test.cc
     inline_sequences.h
-    key_counter_test.cc
-    lasting_names_test.cc
-    listener_test.cc
-    log_limit_test.cc
-    log_writer_test.cc
-    login_tickets_test.cc
-    lua_interpreter_test.cc
-    memory_budget_test.cc
-    pages_test.cc
-    recent_events_test.cc
-    redis_connection_test.cc
-    reply_codec_test.cc
-    request_codec_test.cc
-    retry_policy_test.cc
-    script_effects_test.cc
-    script_cache_test.cc
-    script_thread_test.cc
-    stage_log_test.cc
-    step_queue_test.cc
-    storage_meter_test.cc
-    transactions_test.cc
-    value_text_test.cc
-    watched_range_test.cc
+    core/key_counter_test.cc
+    network/lasting_names_test.cc
+    network/listener_test.cc
+    process/log_limit_test.cc
+    process/log_writer_test.cc
+    network/login_tickets_test.cc
+    core/lua_interpreter_test.cc
+    config/memory_budget_test.cc
+    network/pages_test.cc
+    process/recent_events_test.cc
+    core/redis_connection_test.cc
+    core/reply_codec_test.cc
+    core/request_codec_test.cc
+    core/retry_policy_test.cc
+    core/script_effects_test.cc
+    core/script_cache_test.cc
+    core/script_thread_test.cc
+    process/stage_log_test.cc
+    core/step_queue_test.cc
+    core/storage_meter_test.cc
+    core/transactions_test.cc
+    config/value_text_test.cc
+    core/watched_range_test.cc
   DEPS
     PkgConfig::HTTPLIB
     flotilla::client_core
@@ -49,14 +49,14 @@ flotilla_test(server
 # What goes through gRPC.
 flotilla_test(server_grpc
   SOURCES
-    cluster_service_test.cc
+    core/cluster_service_test.cc
     fake_node.h
-    grpc_input_test.cc
-    grpc_loop_test.cc
-    kv_service_test.cc
-    peer_transport_test.cc
-    send_queue_test.cc
-    session_pool_test.cc
+    network/grpc_input_test.cc
+    network/grpc_loop_test.cc
+    core/kv_service_test.cc
+    network/peer_transport_test.cc
+    network/send_queue_test.cc
+    core/session_pool_test.cc
   DEPS
     flotilla::proto_google_rpc
     flotilla::proto_peer

@@ -1,6 +1,6 @@
 flotilla_test(sharding
   SOURCES
-    arc_cover_test.cc
+    slot_cover_test.cc
     cluster_settings_test.cc
     cluster_model.cc
     cluster_model.h
@@ -20,7 +20,7 @@ flotilla_test(sharding
     shard_split_test.cc
     share_balance_test.cc
     shorthand.h
-    slot_ring_test.cc
+    slot_owners_test.cc
     slot_test.cc
   DEPS
     flotilla::sharding

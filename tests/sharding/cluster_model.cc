@@ -40,8 +40,8 @@ ClusterModel::ClusterModel(uint32_t nodes, uint32_t shards, uint32_t replicas)
   for (uint32_t i = 0; i < shards; ++i) {
     ShardView& shard = view_.shards.emplace_back();
     shard.shard = ShardId(i + 1);
-    shard.arc.first = Slot{static_cast<uint16_t>(i * kSlotCount / shards)};
-    shard.arc.last = Slot{static_cast<uint16_t>((i + 1) * kSlotCount / shards - 1)};
+    shard.slot_range.first = Slot{static_cast<uint16_t>(i * kSlotCount / shards)};
+    shard.slot_range.last = Slot{static_cast<uint16_t>((i + 1) * kSlotCount / shards - 1)};
     shard.bytes = 1000;
     shard.load = 10;
     for (uint32_t r = 0; r < std::min(replicas, nodes); ++r) {
@@ -165,13 +165,13 @@ void ClusterModel::Carry(const Step& step) {
 
 void ClusterModel::Split(const SplitShard& step) {
   ShardView& parent = shard(step.shard.value());
-  ASSERT_LT(parent.arc.first, step.at);
-  ASSERT_LE(step.at, parent.arc.last);
+  ASSERT_LT(parent.slot_range.first, step.at);
+  ASSERT_LE(step.at, parent.slot_range.last);
   ShardView child = parent;
   child.shard = ShardId(++last_shard_);
-  child.arc.first = step.at;
-  const uint64_t slots = parent.arc.last.value - parent.arc.first.value + 1U;
-  const uint64_t given = parent.arc.last.value - step.at.value + 1U;
+  child.slot_range.first = step.at;
+  const uint64_t slots = parent.slot_range.last.value - parent.slot_range.first.value + 1U;
+  const uint64_t given = parent.slot_range.last.value - step.at.value + 1U;
   child.bytes = parent.bytes * given / slots;
   child.load = parent.load * given / slots;
   child.divisible_load = parent.divisible_load * given / slots;
@@ -185,7 +185,7 @@ void ClusterModel::Split(const SplitShard& step) {
   parent.bytes -= child.bytes;
   parent.load -= child.load;
   parent.divisible_load -= child.divisible_load;
-  parent.arc.last = Slot{static_cast<uint16_t>(step.at.value - 1)};
+  parent.slot_range.last = Slot{static_cast<uint16_t>(step.at.value - 1)};
   view_.shards.push_back(child);
 }
 
@@ -217,10 +217,10 @@ std::string ClusterModel::Text() const {
     std::map<NodeId, bool> replicas;
     for (const ReplicaView& replica : shard.replicas) replicas[replica.node] = true;
     std::ostringstream line;
-    line << shard.arc.first.value << ".." << shard.arc.last.value << ": led by " << shard.leader
-         << ", on";
+    line << shard.slot_range.first.value << ".." << shard.slot_range.last.value << ": led by "
+         << shard.leader << ", on";
     for (const auto& [node, is_there] : replicas) line << ' ' << node;
-    lines[shard.arc.first] = line.str();
+    lines[shard.slot_range.first] = line.str();
   }
   std::string text;
   for (const auto& [slot, line] : lines) text += line + "\n";

@@ -25,8 +25,8 @@ struct Settled {
 
 class ClusterModel {
  public:
-  // Nodes 1..n of weight 1 and equal arcs, of which no replica is placed evenly yet: shard i begins
-  // on nodes i, i + 1, ... in turn.
+  // Nodes 1..n of weight 1 and equal slot ranges, of which no replica is placed evenly yet: shard i
+  // begins on nodes i, i + 1, ... in turn.
   ClusterModel(uint32_t nodes, uint32_t shards, uint32_t replicas);
 
   ClusterView& view() { return view_; }
@@ -49,7 +49,8 @@ class ClusterModel {
   // Carries out plans until there is none; fails the test when that does not end soon.
   Settled Settle(const PlannerOptions& options);
 
-  // All that is placed, arc by arc, so that two clusters can be compared whatever ids they use.
+  // All that is placed, slot range by slot range, so that two clusters can be compared whatever ids
+  // they use.
   std::string Text() const;
   uint32_t ReplicasOn(uint64_t id) const;
   uint32_t LeadersOn(uint64_t id) const;

@@ -43,7 +43,8 @@ bool MustGo(const ClusterView& view, const ReplicaView& replica) {
 void CheckRules(const ClusterModel& cluster) {
   const Plan plan = MakePlan(cluster.view(), {});
   std::map<ShardId, Obstacle> short_of;
-  for (const Shortfall& shortfall : plan.shortfalls) short_of[shortfall.shard] = shortfall.obstacle;
+  for (const BlockedWork& shortfall : plan.shortfalls)
+    short_of[shortfall.shard] = shortfall.obstacle;
   uint32_t room = 0;
   for (const NodeView& node : cluster.view().nodes) {
     room += MayTakeMore(node) ? 1 : 0;
@@ -115,7 +116,7 @@ void HeatUp(Random& random, ClusterModel& cluster) {
   ShardView& shard = cluster.view().shards[random.Below(cluster.view().shards.size())];
   shard.divisible_load = random.Below(200'000);
   shard.samples.clear();
-  for (uint64_t slot = shard.arc.first.value; slot <= shard.arc.last.value;
+  for (uint64_t slot = shard.slot_range.first.value; slot <= shard.slot_range.last.value;
        slot += random.Between(1, 1000)) {
     const uint64_t load = random.Chance(1, 20) ? random.Below(1000) : random.Below(10);
     shard.samples.push_back({.slot = Slot{static_cast<uint16_t>(slot)}, .load = load});

@@ -62,7 +62,7 @@ TEST(PlannerSplit, GivesEveryNodeOfAGrownClusterShardsToLead) {
   EXPECT_EQ(cluster.view().shards.size(), 40u);
   for (uint64_t id = 1; id <= 20; ++id) EXPECT_GE(cluster.LeadersOn(id), 1u) << id;
   for (const ShardView& shard : cluster.view().shards) {
-    const int slots = shard.arc.last.value - shard.arc.first.value + 1;
+    const int slots = shard.slot_range.last.value - shard.slot_range.first.value + 1;
     EXPECT_TRUE(slots == 512 || slots == 256) << slots;
   }
 }
@@ -128,7 +128,7 @@ TEST(PlannerSplit, EndsWhenOnlyHotSlotsAreLeft) {
     ShardView& hot = cluster.shard(2);
     uint64_t all = 0;
     uint64_t hottest = 0;
-    for (uint16_t slot = hot.arc.first.value; slot <= hot.arc.last.value; ++slot) {
+    for (uint16_t slot = hot.slot_range.first.value; slot <= hot.slot_range.last.value; ++slot) {
       if (!random.Chance(1, 50)) continue;
       const uint64_t load = random.Chance(1, 20) ? random.Below(50'000) : random.Below(500);
       hot.samples.push_back({.slot = Slot{slot}, .load = load});
@@ -155,7 +155,7 @@ TEST(PlannerSplit, StopsAtTheLargestNumberOfShards) {
   EXPECT_EQ(cluster.view().shards.size(), 7u);
 }
 
-TEST(PlannerSplit, LeavesTheSameArcsWhateverTheLimit) {
+TEST(PlannerSplit, LeavesTheSameSlotRangesWhateverTheLimit) {
   for (uint64_t seed = 0; seed < 50; ++seed) {
     Random random(seed);
     ClusterModel cluster = Even(5, 8);

@@ -229,8 +229,8 @@ TEST(PlannerRepair, SaysWhatItCannotRepair) {
   ClusterModel cluster = Even(3, 2);
   cluster.KillNode(3, std::chrono::hours(1));
   const Plan no_target = MakePlan(cluster.view(), {});
-  EXPECT_EQ(no_target.shortfalls, (std::vector<Shortfall>{{ShardId(1), Obstacle::kNoTarget},
-                                                          {ShardId(2), Obstacle::kNoTarget}}));
+  EXPECT_EQ(no_target.shortfalls, (std::vector<BlockedWork>{{ShardId(1), Obstacle::kNoTarget},
+                                                            {ShardId(2), Obstacle::kNoTarget}}));
   cluster.KillNode(2, std::chrono::hours(1));
   cluster.AddNode();
   const Plan no_quorum = MakePlan(cluster.view(), {});

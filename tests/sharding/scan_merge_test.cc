@@ -21,8 +21,8 @@ using testing::IsEmpty;
 
 using Rows = std::map<std::string, std::string>;
 
-// What a shard answers that owns `arc`: as kv::ExecuteRead does it.
-ScanMerge::ShardPage PageOf(const Rows& rows, const Arc& arc, const Arc& slots,
+// What a shard answers that owns `slot_range`: as kv::ExecuteRead does it.
+ScanMerge::ShardPage PageOf(const Rows& rows, const SlotRange& slot_range, const SlotRange& slots,
                             const ScanBounds& range, bool count_only, size_t max_rows) {
   std::vector<std::pair<std::string, std::string>> in_range;
   for (const auto& [key, value] : rows) {
@@ -31,7 +31,7 @@ ScanMerge::ShardPage PageOf(const Rows& rows, const Arc& arc, const Arc& slots,
   }
   if (range.reverse) std::reverse(in_range.begin(), in_range.end());
   ScanMerge::ShardPage page;
-  page.arc = arc;
+  page.slot_range = slot_range;
   std::string looked_at;
   size_t taken = 0;
   for (const auto& [key, value] : in_range) {
@@ -40,7 +40,7 @@ ScanMerge::ShardPage PageOf(const Rows& rows, const Arc& arc, const Arc& slots,
       break;
     }
     looked_at = key;
-    if (!arc.Contains(SlotOf(key)) || !slots.Contains(SlotOf(key))) continue;
+    if (!slot_range.Contains(SlotOf(key)) || !slots.Contains(SlotOf(key))) continue;
     ++taken;
     if (count_only) {
       ++page.count;
@@ -60,19 +60,19 @@ class World {
       rows_[key] = "steady";
       steady_.insert(std::move(key));
     }
-    arcs_ = {Arc{}};
+    slot_ranges_ = {SlotRange{}};
     for (uint64_t left = random_.Below(6); left > 0; --left) Split();
   }
 
   void Split() {
-    const size_t parent = random_.Below(arcs_.size());
-    Arc& arc = arcs_[parent];
-    if (arc.first == arc.last) return;
-    before_ = arcs_;
-    const uint64_t at = random_.Between(arc.first.value + 1U, arc.last.value);
-    const Arc child = Of(at, arc.last.value);
-    arc.last = Slot{static_cast<uint16_t>(at - 1)};
-    arcs_.insert(arcs_.begin() + static_cast<ptrdiff_t>(parent) + 1, child);
+    const size_t parent = random_.Below(slot_ranges_.size());
+    SlotRange& slot_range = slot_ranges_[parent];
+    if (slot_range.first == slot_range.last) return;
+    before_ = slot_ranges_;
+    const uint64_t at = random_.Between(slot_range.first.value + 1U, slot_range.last.value);
+    const SlotRange child = Of(at, slot_range.last.value);
+    slot_range.last = Slot{static_cast<uint16_t>(at - 1)};
+    slot_ranges_.insert(slot_ranges_.begin() + static_cast<ptrdiff_t>(parent) + 1, child);
   }
 
   void Change() {
@@ -84,13 +84,14 @@ class World {
     }
   }
 
-  // The arc of the shard that answers for a slot: it may not know of the last split yet.
-  Arc OwnerOf(Slot slot) {
-    const std::vector<Arc>& arcs = !before_.empty() && random_.Chance(1, 4) ? before_ : arcs_;
-    for (const Arc& arc : arcs) {
-      if (arc.Contains(slot)) return arc;
+  // The slot range of the shard that answers for a slot: it may not know of the last split yet.
+  SlotRange OwnerOf(Slot slot) {
+    const std::vector<SlotRange>& slot_ranges =
+        !before_.empty() && random_.Chance(1, 4) ? before_ : slot_ranges_;
+    for (const SlotRange& slot_range : slot_ranges) {
+      if (slot_range.Contains(slot)) return slot_range;
     }
-    return Arc{};
+    return SlotRange{};
   }
 
   std::string DrawKey() {
@@ -101,14 +102,14 @@ class World {
   Random& random() { return random_; }
   const Rows& rows() const { return rows_; }
   const std::set<std::string>& steady() const { return steady_; }
-  const std::vector<Arc>& arcs() const { return arcs_; }
+  const std::vector<SlotRange>& slot_ranges() const { return slot_ranges_; }
 
  private:
   Random random_;
   Rows rows_;
   std::set<std::string> steady_;  // there from beginning to end
-  std::vector<Arc> arcs_;
-  std::vector<Arc> before_;  // the last split
+  std::vector<SlotRange> slot_ranges_;
+  std::vector<SlotRange> before_;  // the last split
 };
 
 // Asks as the map of somebody says who may be wrong, in any order, while the world goes on.
@@ -116,14 +117,14 @@ ScanMerge::Page MergedPage(World& world, const ScanBounds& range, bool count_onl
                            PageLimits limits, bool changes) {
   Random& random = world.random();
   ScanMerge merge(range, count_only, limits);
-  for (std::vector<Arc> missing; !(missing = merge.Missing()).empty();) {
-    std::vector<Arc> asked = CutAlong(missing, world.arcs());
+  for (std::vector<SlotRange> missing; !(missing = merge.Missing()).empty();) {
+    std::vector<SlotRange> asked = CutAlong(missing, world.slot_ranges());
     // Now and then somebody asks for more than is missing.
-    if (random.Chance(1, 4)) asked.push_back(Arc{});
+    if (random.Chance(1, 4)) asked.push_back(SlotRange{});
     random.Shuffle(asked);
     const ScanBounds bounds = merge.range();
     const PageLimits share = ShareOf(limits, random.Between(1, 8));
-    for (const Arc& slots : asked) {
+    for (const SlotRange& slots : asked) {
       if (changes && random.Chance(1, 3)) world.Change();
       if (random.Chance(1, 6)) world.Split();
       const size_t most = count_only ? random.Between(1, 30) : share.rows;
@@ -226,9 +227,10 @@ TEST(ScanMerge, CountsEveryKeyOnce) {
 
 TEST(ScanMerge, EndsWhereTheFirstShardEnds) {
   ScanMerge merge({}, false, {});
-  merge.Take(Of(0, 8191), {}, {.arc = Of(0, 8191), .rows = {}, .resume_key = "c"});
+  merge.Take(Of(0, 8191), {}, {.slot_range = Of(0, 8191), .rows = {}, .resume_key = "c"});
   EXPECT_EQ(merge.range().to, "c") << "what lies behind need not be asked for";
-  merge.Take(Of(8192, kLast), {}, {.arc = Of(8192, kLast), .rows = {{.key = "b"}, {.key = "c"}}});
+  merge.Take(Of(8192, kLast), {},
+             {.slot_range = Of(8192, kLast), .rows = {{.key = "b"}, {.key = "c"}}});
   const Slot slot = SlotOf("b");
   const ScanMerge::Page page = merge.Merge();
   EXPECT_EQ(page.rows.size(), slot.value >= 8192 ? 1 : 0);
@@ -237,34 +239,37 @@ TEST(ScanMerge, EndsWhereTheFirstShardEnds) {
 
 TEST(ScanMerge, AsksAgainForWhatASplitTookAway) {
   ScanMerge merge({}, false, {});
-  merge.Take(Arc{}, {}, {.arc = Of(0, 99)});
+  merge.Take(SlotRange{}, {}, {.slot_range = Of(0, 99)});
   EXPECT_THAT(merge.Missing(), ElementsAre(Of(100, kLast)));
-  merge.Take(Of(100, kLast), {}, {.arc = Of(50, kLast)});
+  merge.Take(Of(100, kLast), {}, {.slot_range = Of(50, kLast)});
   EXPECT_THAT(merge.Missing(), IsEmpty());
 }
 
 TEST(ScanMerge, TakesTheKeysOfASlotFromOnePage) {
   const Slot slot = SlotOf("k");
-  const Arc child{slot, slot};
+  const SlotRange child{slot, slot};
   ScanMerge merge({}, false, {});
-  merge.Take(child, {}, {.arc = child, .rows = {{.key = "k", .value = "of the child"}}});
-  merge.Take(Arc{}, {}, {.arc = Arc{}, .rows = {{.key = "k", .value = "of the stale parent"}}});
+  merge.Take(child, {}, {.slot_range = child, .rows = {{.key = "k", .value = "of the child"}}});
+  merge.Take(SlotRange{}, {},
+             {.slot_range = SlotRange{}, .rows = {{.key = "k", .value = "of the stale parent"}}});
   EXPECT_THAT(merge.Merge().rows, ElementsAre(ScanRow{.key = "k", .value = "of the child"}));
 }
 
 TEST(ScanMerge, AsksOnlyForTheSlotOfAHashTag) {
   const Slot slot = SlotOf("{tag}");
   ScanMerge merge({.from = "{tag}", .to = "{tag~"}, true, {});
-  EXPECT_THAT(merge.Missing(), ElementsAre(Arc{slot, slot}));
-  merge.Take({slot, slot}, merge.range(), {.arc = {}, .rows = {}, .count = 7, .resume_key = {}});
+  EXPECT_THAT(merge.Missing(), ElementsAre(SlotRange{slot, slot}));
+  merge.Take({slot, slot}, merge.range(),
+             {.slot_range = {}, .rows = {}, .count = 7, .resume_key = {}});
   EXPECT_THAT(merge.Missing(), IsEmpty());
   EXPECT_EQ(merge.Merge().count, 7);
 }
 
 TEST(ScanMerge, IsBoundedInBytesButNotBeforeOneRow) {
   ScanMerge merge({}, false, {.rows = 1000, .bytes = 10});
-  merge.Take(Arc{}, {},
-             {.arc = Arc{}, .rows = {{.key = "a", .value = std::string(100, 'x')}, {.key = "b"}}});
+  merge.Take(SlotRange{}, {},
+             {.slot_range = SlotRange{},
+              .rows = {{.key = "a", .value = std::string(100, 'x')}, {.key = "b"}}});
   const ScanMerge::Page page = merge.Merge();
   EXPECT_EQ(page.rows.size(), 1);
   EXPECT_EQ(page.resume_key, "b");

@@ -23,7 +23,7 @@ ShardClaim ClaimOf(uint64_t shard, uint16_t first, uint16_t last, uint64_t versi
           .counters = {}};
 }
 
-Report FoundingReport(uint32_t count) {
+Report BootstrapReport(uint32_t count) {
   Report report;
   for (uint32_t i = 0; i < count; ++i) {
     const auto first = static_cast<uint16_t>(i * kSlotCount / count);
@@ -33,8 +33,8 @@ Report FoundingReport(uint32_t count) {
   return report;
 }
 
-ShardHistory::ShardHistory(Random random, uint32_t founding_shards) : random_(random) {
-  reports_.push_back(FoundingReport(founding_shards));
+ShardHistory::ShardHistory(Random random, uint32_t bootstrap_shards) : random_(random) {
+  reports_.push_back(BootstrapReport(bootstrap_shards));
   for (const ShardClaim& claim : reports_.front()) now_[claim.descriptor.shard] = claim;
 }
 
@@ -58,15 +58,16 @@ void ShardHistory::Step() {
 }
 
 void ShardHistory::Split(ShardClaim& parent) {
-  const Arc arc = parent.descriptor.arc;
-  if (arc.first == arc.last) return;
-  const Slot at{static_cast<uint16_t>(random_.Between(arc.first.value + 1U, arc.last.value))};
+  const SlotRange slot_range = parent.descriptor.slot_range;
+  if (slot_range.first == slot_range.last) return;
+  const Slot at{
+      static_cast<uint16_t>(random_.Between(slot_range.first.value + 1U, slot_range.last.value))};
   ++parent.descriptor.version;
-  parent.descriptor.arc.last = Slot{static_cast<uint16_t>(at.value - 1)};
+  parent.descriptor.slot_range.last = Slot{static_cast<uint16_t>(at.value - 1)};
   parent.counters = {};
   ShardClaim child = parent;
   child.descriptor.shard = ShardId(now_.rbegin()->first.value() + 1);
-  child.descriptor.arc = {at, arc.last};
+  child.descriptor.slot_range = {at, slot_range.last};
   child.leader = {};
   reports_.push_back({parent, child});
   now_[child.descriptor.shard] = child;

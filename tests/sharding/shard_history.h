@@ -17,7 +17,7 @@ using Report = std::vector<ShardClaim>;
 
 class ShardHistory {
  public:
-  ShardHistory(Random random, uint32_t founding_shards);
+  ShardHistory(Random random, uint32_t bootstrap_shards);
 
   // Something happens to one shard, and its leader reports it.
   void Step();
@@ -33,11 +33,11 @@ class ShardHistory {
   std::vector<Report> reports_;
 };
 
-// An even claim to an arc: members 1, 2, 3 of the same replica ids, led by node 1.
+// An even claim to a slot range: members 1, 2, 3 of the same replica ids, led by node 1.
 ShardClaim ClaimOf(uint64_t shard, uint16_t first, uint16_t last, uint64_t version);
 
-// The ring cut into equal arcs, one for each of the shards 1..count.
-Report FoundingReport(uint32_t count);
+// The ring cut into equal slot ranges, one for each of the shards 1..count.
+Report BootstrapReport(uint32_t count);
 
 }  // namespace flotilla::sharding
 

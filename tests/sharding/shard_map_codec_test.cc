@@ -2,6 +2,7 @@
 
 #include <string>
 
+#include "base/field_codec.h"
 #include "base/random.h"
 #include "tests/sharding/shard_history.h"
 #include "tests/sharding/shorthand.h"
@@ -89,11 +90,13 @@ TEST(ShardMapCodec, WhatDamageLeavesReadableIsASoundMap) {
 TEST(ShardMapCodec, AClaimComesBackInsideALargerRecord) {
   const ShardClaim claim = Example().FindShard(ShardId(3))->claim;
   std::string bytes;
-  PutShardClaim(bytes, claim);
-  PutShardClaim(bytes, claim);
+  FieldWriter{bytes}(claim, claim);
   Decoder in(bytes);
-  EXPECT_EQ(TakeShardClaim(in), claim);
-  EXPECT_EQ(TakeShardClaim(in), claim);
+  ShardClaim first;
+  ShardClaim second;
+  FieldReader{in}(first, second);
+  EXPECT_EQ(first, claim);
+  EXPECT_EQ(second, claim);
   EXPECT_TRUE(in.done());
 }
 

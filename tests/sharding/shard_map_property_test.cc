@@ -24,8 +24,8 @@ class SlotOracle {
  public:
   void Add(const Report& report) {
     for (const ShardClaim& claim : report) {
-      const Arc& arc = claim.descriptor.arc;
-      for (uint32_t slot = arc.first.value; slot <= arc.last.value; ++slot) {
+      const SlotRange& slot_range = claim.descriptor.slot_range;
+      for (uint32_t slot = slot_range.first.value; slot <= slot_range.last.value; ++slot) {
         if (claim.descriptor.version > best_[slot].version) best_[slot] = claim.descriptor;
       }
     }
@@ -54,7 +54,7 @@ TEST(ShardMapProperty, NoSlotIsEverUnownedOrOwnedByAnOlderClaim) {
     Random random(seed);
     const ShardHistory history = HistoryOf(random, 40);
     const std::vector<Report>& reports = history.reports();
-    // The founding comes first; of the rest some is lost and some comes twice, in any order.
+    // The bootstrap comes first; of the rest some is lost and some comes twice, in any order.
     std::vector<Report> arriving(reports.begin() + 1, reports.end());
     for (const Report& report : reports) {
       if (random.Chance(1, 3)) arriving.push_back(report);
@@ -72,7 +72,7 @@ TEST(ShardMapProperty, NoSlotIsEverUnownedOrOwnedByAnOlderClaim) {
       ASSERT_EQ(map.version(), before + (*visible ? 1 : 0));
       ASSERT_EQ(map.ring() == old.ring() || *visible, true);
       ASSERT_TRUE(map.Validate().ok()) << map.Validate();
-      ASSERT_TRUE(map.IsFounded());
+      ASSERT_TRUE(map.IsBootstrapped());
       oracle.Add(report);
     }
     oracle.Check(map);
@@ -96,8 +96,8 @@ TEST(ShardMapProperty, TheOrderOfClaimsDoesNotMatter) {
       EXPECT_EQ(shuffled.FindShard(id)->claim.descriptor, claim.descriptor);
       EXPECT_EQ(shuffled.FindShard(id)->claim.configuration, claim.configuration);
       EXPECT_EQ(shuffled.FindShard(id)->claim.leader, claim.leader);
-      EXPECT_EQ(shuffled.Find(claim.descriptor.arc.first)->claim.descriptor.shard, id);
-      EXPECT_EQ(shuffled.Find(claim.descriptor.arc.last)->claim.descriptor.shard, id);
+      EXPECT_EQ(shuffled.Find(claim.descriptor.slot_range.first)->claim.descriptor.shard, id);
+      EXPECT_EQ(shuffled.Find(claim.descriptor.slot_range.last)->claim.descriptor.shard, id);
     }
     EXPECT_EQ(shuffled.shards().size(), history.now().size());
   }

@@ -28,17 +28,17 @@ uint64_t OwnerOf(const ShardMap& map, uint16_t slot) {
 TEST(ShardMap, OfNothingOwnsNothing) {
   const ShardMap map;
   EXPECT_EQ(map.version(), 0u);
-  EXPECT_FALSE(map.IsFounded());
+  EXPECT_FALSE(map.IsBootstrapped());
   EXPECT_EQ(map.Find(Slot{0}), nullptr);
 }
 
-TEST(ShardMap, IsFoundedWhenAllFoundingShardsWereHeardOf) {
+TEST(ShardMap, IsBootstrappedWhenAllBootstrapShardsWereHeardOf) {
   ShardMap map;
-  for (const ShardClaim& claim : FoundingReport(4)) {
-    EXPECT_FALSE(map.IsFounded());
+  for (const ShardClaim& claim : BootstrapReport(4)) {
+    EXPECT_FALSE(map.IsBootstrapped());
     EXPECT_TRUE(Merge(map, {claim}));
   }
-  EXPECT_TRUE(map.IsFounded());
+  EXPECT_TRUE(map.IsBootstrapped());
   EXPECT_EQ(map.version(), 4u);
   EXPECT_EQ(OwnerOf(map, 0), 1u);
   EXPECT_EQ(OwnerOf(map, kLast), 4u);
@@ -52,7 +52,7 @@ TEST(ShardMap, ASplitChangesHandsInOneVersion) {
   EXPECT_EQ(OwnerOf(map, 100), 2u);
 }
 
-TEST(ShardMap, AStaleArcNeverReplacesANewerOne) {
+TEST(ShardMap, AStaleSlotRangeNeverReplacesANewerOne) {
   ShardMap map = MapOf({ClaimOf(1, 0, 99, 2), ClaimOf(2, 100, kLast, 2)});
   const ShardMap before = map;
   EXPECT_FALSE(Merge(map, {ClaimOf(1, 0, kLast, 1)}));
@@ -61,7 +61,7 @@ TEST(ShardMap, AStaleArcNeverReplacesANewerOne) {
 
 TEST(ShardMap, EachPartOfAClaimIsJudgedByItsOwnStamp) {
   ShardMap map = MapOf({ClaimOf(1, 0, 99, 3)});
-  // An old arc and an old leader, but members that are news.
+  // An old slot range and an old leader, but members that are news.
   ShardClaim late = ClaimOf(1, 0, kLast, 2);
   late.leader = {};
   late.configuration.index = LogIndex(9);
@@ -100,7 +100,7 @@ TEST(ShardMap, CountersAreTakenOverInSilenceByTheirStamp) {
   EXPECT_EQ(map.version(), 1u);
 }
 
-TEST(ShardMap, CountersOfAnOlderArcDoNotCountAsMeasured) {
+TEST(ShardMap, CountersOfAnOlderSlotRangeDoNotCountAsMeasured) {
   ShardClaim claim = ClaimOf(1, 0, kLast, 1);
   EXPECT_FALSE(MapOf({claim}).FindShard(ShardId(1))->IsMeasured());
   claim.counters = {.bytes = 20, .load = 2, .report = 2};
@@ -113,7 +113,7 @@ TEST(ShardMap, CountersOfAnOlderArcDoNotCountAsMeasured) {
 TEST(ShardMap, ContradictionsChangeNothing) {
   ShardMap map = MapOf({ClaimOf(1, 0, 99, 2), ClaimOf(2, 100, kLast, 2)});
   const ShardMap before = map;
-  ShardClaim other_arc = ClaimOf(1, 0, 98, 2);
+  ShardClaim other_slot_range = ClaimOf(1, 0, 98, 2);
   ShardClaim other_leader = ClaimOf(1, 0, 99, 2);
   other_leader.leader.node = NodeId(2);
   ShardClaim other_members = ClaimOf(1, 0, 99, 2);
@@ -121,7 +121,7 @@ TEST(ShardMap, ContradictionsChangeNothing) {
   const ShardClaim takes_all = ClaimOf(3, 0, 99, 3);
   const ShardClaim fine = ClaimOf(3, 50, 99, 3);
   for (const ShardClaim& wrong :
-       {other_arc, other_leader, other_members, takes_all, ClaimOf(4, 99, 150, 2)}) {
+       {other_slot_range, other_leader, other_members, takes_all, ClaimOf(4, 99, 150, 2)}) {
     EXPECT_EQ(map.Merge(Report{fine, wrong}).status().code(),
               absl::StatusCode::kFailedPrecondition);
     EXPECT_EQ(map, before);
@@ -144,8 +144,8 @@ TEST(ShardMap, RefusesWhatNoShardCanSay) {
 }
 
 TEST(ShardMap, ADeltaHoldsOnlyWhatChanged) {
-  ShardMap map = MapOf(FoundingReport(4));
-  ShardClaim moved = FoundingReport(4)[2];
+  ShardMap map = MapOf(BootstrapReport(4));
+  ShardClaim moved = BootstrapReport(4)[2];
   moved.leader = {Term(2), NodeId(2)};
   Merge(map, {moved});
   const ShardMapDelta delta = map.Since(1);
@@ -156,9 +156,9 @@ TEST(ShardMap, ADeltaHoldsOnlyWhatChanged) {
 }
 
 TEST(ShardMap, ACopyRefusesADeltaThatBeginsAfterIt) {
-  ShardMap map = MapOf(FoundingReport(2));
+  ShardMap map = MapOf(BootstrapReport(2));
   ShardMap copy = map;
-  ShardClaim claim = FoundingReport(2)[0];
+  ShardClaim claim = BootstrapReport(2)[0];
   for (uint64_t term = 2; term < 5; ++term) {
     claim.leader.term = Term(term);
     Merge(map, {claim});
@@ -170,9 +170,9 @@ TEST(ShardMap, ACopyRefusesADeltaThatBeginsAfterIt) {
 }
 
 TEST(ShardMap, ADeltaThatIsOlderThanTheCopyChangesNothing) {
-  ShardMap map = MapOf(FoundingReport(2));
+  ShardMap map = MapOf(BootstrapReport(2));
   const ShardMapDelta whole = map.Since(0);
-  ShardClaim claim = FoundingReport(2)[0];
+  ShardClaim claim = BootstrapReport(2)[0];
   claim.leader.term = Term(2);
   Merge(map, {claim});
   const ShardMap before = map;
@@ -181,14 +181,14 @@ TEST(ShardMap, ADeltaThatIsOlderThanTheCopyChangesNothing) {
 }
 
 TEST(ShardMap, ADeltaThatDoesNotFitChangesNothing) {
-  const ShardMap before = MapOf(FoundingReport(2));
+  const ShardMap before = MapOf(BootstrapReport(2));
   ShardMapDelta unowned = before.Since(0);
   unowned.version = 2;
   ShardMapDelta twice = unowned;
   ShardMapDelta without_slots = unowned;
   ShardMapDelta by_no_claim = unowned;
-  unowned.items[1].holdings[0].arc.first = Slot{kSlotCount - 5};
-  twice.items[0].holdings[0].arc.last = Slot{kSlotCount - 5};
+  unowned.items[1].holdings[0].slot_range.first = Slot{kSlotCount - 5};
+  twice.items[0].holdings[0].slot_range.last = Slot{kSlotCount - 5};
   without_slots.items[0].holdings.clear();
   by_no_claim.items[0].holdings[0].version = 2;
   for (const ShardMapDelta& delta : {unowned, twice, without_slots, by_no_claim}) {

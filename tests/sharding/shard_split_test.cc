@@ -9,7 +9,7 @@ namespace {
 
 ShardView Shard(uint16_t first, uint16_t last, std::vector<SlotSample> samples = {}) {
   ShardView shard;
-  shard.arc = {Slot{first}, Slot{last}};
+  shard.slot_range = {Slot{first}, Slot{last}};
   shard.samples = std::move(samples);
   return shard;
 }
@@ -20,7 +20,7 @@ TEST(SplitPoint, OfOneSlotThereIsNone) {
   EXPECT_EQ(SplitPoint(Shard(7, 7, {Bytes(7, 100)}), SplitBy::kBytes), std::nullopt);
 }
 
-TEST(SplitPoint, IsTheMiddleOfAnArcThatWasNotSampled) {
+TEST(SplitPoint, IsTheMiddleOfASlotRangeThatWasNotSampled) {
   EXPECT_EQ(SplitPoint(Shard(0, 99), SplitBy::kBytes), Slot{50});
   EXPECT_EQ(SplitPoint(Shard(7, 8), SplitBy::kBytes), Slot{8});
   EXPECT_EQ(SplitPoint(Shard(0, 99, {Bytes(3, 10)}), SplitBy::kLoad), Slot{50});
@@ -45,7 +45,7 @@ TEST(SplitPoint, LooksAtLoadOrAtBytes) {
   EXPECT_EQ(SplitPoint(shard, SplitBy::kLoad), Slot{50});
 }
 
-TEST(SplitPoint, StaysInsideTheArc) {
+TEST(SplitPoint, StaysInsideTheSlotRange) {
   EXPECT_EQ(SplitPoint(Shard(10, 20, {Bytes(10, 100), Bytes(20, 100)}), SplitBy::kBytes), Slot{15});
   EXPECT_EQ(SplitPoint(Shard(10, 20, {Bytes(10, 100), Bytes(11, 100)}), SplitBy::kBytes), Slot{11});
   EXPECT_EQ(SplitPoint(Shard(10, 11, {Bytes(10, 40), Bytes(11, 100)}), SplitBy::kBytes), Slot{11});

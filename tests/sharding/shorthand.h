@@ -1,4 +1,4 @@
-// Short forms of slots and arcs.
+// Short forms of slots and slot ranges.
 
 #ifndef FLOTILLA_TESTS_SHARDING_SHORTHAND_H_
 #define FLOTILLA_TESTS_SHARDING_SHORTHAND_H_
@@ -11,7 +11,7 @@ namespace flotilla::sharding {
 
 inline constexpr uint16_t kLast = kSlotCount - 1;
 
-inline Arc Of(uint64_t first, uint64_t last) {
+inline SlotRange Of(uint64_t first, uint64_t last) {
   return {Slot{static_cast<uint16_t>(first)}, Slot{static_cast<uint16_t>(last)}};
 }
 

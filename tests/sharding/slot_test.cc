@@ -94,20 +94,20 @@ TEST(SlotOf, SpreadsKeysOverTheRing) {
   }
 }
 
-TEST(Arc, ContainsBothItsEnds) {
-  const Arc arc{Slot{10}, Slot{20}};
-  EXPECT_TRUE(arc.Contains(Slot{10}));
-  EXPECT_TRUE(arc.Contains(Slot{20}));
-  EXPECT_FALSE(arc.Contains(Slot{9}));
-  EXPECT_FALSE(arc.Contains(Slot{21}));
+TEST(SlotRange, ContainsBothItsEnds) {
+  const SlotRange slot_range{Slot{10}, Slot{20}};
+  EXPECT_TRUE(slot_range.Contains(Slot{10}));
+  EXPECT_TRUE(slot_range.Contains(Slot{20}));
+  EXPECT_FALSE(slot_range.Contains(Slot{9}));
+  EXPECT_FALSE(slot_range.Contains(Slot{21}));
 }
 
-TEST(Arc, IsTheWholeRingUnlessCut) {
-  EXPECT_TRUE(Arc{}.IsWholeRing());
-  EXPECT_TRUE(Arc{}.Contains(Slot{0}));
-  EXPECT_TRUE(Arc{}.Contains(Slot{kSlotCount - 1}));
-  EXPECT_FALSE((Arc{Slot{1}, Slot{kSlotCount - 1}}.IsWholeRing()));
-  EXPECT_FALSE((Arc{Slot{0}, Slot{kSlotCount - 2}}.IsWholeRing()));
+TEST(SlotRange, IsTheWholeRingUnlessCut) {
+  EXPECT_TRUE(SlotRange{}.HasAllSlots());
+  EXPECT_TRUE(SlotRange{}.Contains(Slot{0}));
+  EXPECT_TRUE(SlotRange{}.Contains(Slot{kSlotCount - 1}));
+  EXPECT_FALSE((SlotRange{Slot{1}, Slot{kSlotCount - 1}}.HasAllSlots()));
+  EXPECT_FALSE((SlotRange{Slot{0}, Slot{kSlotCount - 2}}.HasAllSlots()));
 }
 
 TEST(SlotOfRange, IsThatOfTheTagThatAllKeysBeginWith) {

@@ -6,7 +6,7 @@ flotilla_library(simulation
     machine/sim_disk.cc
     machine/sim_executor.cc
     machine/sim_file_image.cc
-    machine/sim_folder_tree.cc
+    machine/sim_dir_tree.cc
     machine/sim_machine.cc
     machine/sim_network.cc
     machine/sim_sequence.cc
@@ -17,7 +17,7 @@ flotilla_library(simulation
     machine/sim_disk.h
     machine/sim_executor.h
     machine/sim_file_image.h
-    machine/sim_folder_tree.h
+    machine/sim_dir_tree.h
     machine/sim_machine.h
     machine/sim_network.h
     machine/sim_sequence.h
@@ -37,6 +37,13 @@ flotilla_library(simulation_transport
     flotilla::node
     flotilla::simulation
 )
+
+flotilla_library(simulation_leveldb
+  SOURCES machine/sim_leveldb.cc
+  HEADERS machine/sim_leveldb.h
+  DEPS flotilla::map_engine flotilla::simulation flotilla::tiny_leveldb)
+flotilla_redirect(flotilla_simulation_leveldb
+  _ZNSt18condition_variable4waitERSt11unique_lockISt5mutexE)
 
 # What clients were told, in memory and in files, and whether a correct store can have said so.
 flotilla_library(history
@@ -110,7 +117,6 @@ flotilla_library(simulation_worlds
     cluster/clients/sim_front_door.cc
     cluster/clients/sim_kv_channel.cc
     cluster/clients/sim_stream.cc
-    cluster/clients/streamed_scan.cc
     cluster/clients/workload.cc
     cluster/cluster_host.cc
     cluster/cluster_world.cc
@@ -124,6 +130,7 @@ flotilla_library(simulation_worlds
     cluster/oracle/watched_node.cc
     cluster/promptness.cc
     cluster/refused_sends.cc
+    cluster/sim_server.cc
     cluster/world/cluster_run.cc
     cluster/world/cluster_world_options.cc
     cluster/world/convergence_check.cc
@@ -150,6 +157,7 @@ flotilla_library(simulation_worlds
     faults/fault_schedule.cc
     faults/nemesis.cc
     faults/partition.cc
+    faults/shrunk_limits.cc
     faults/swarm.cc
     raft/model_log.cc
     raft/raft_host.cc
@@ -172,7 +180,6 @@ flotilla_library(simulation_worlds
     cluster/clients/sim_front_door.h
     cluster/clients/sim_kv_channel.h
     cluster/clients/sim_stream.h
-    cluster/clients/streamed_scan.h
     cluster/clients/workload.h
     cluster/cluster_host.h
     cluster/cluster_world.h
@@ -187,6 +194,7 @@ flotilla_library(simulation_worlds
     cluster/oracle/watched_transport.h
     cluster/promptness.h
     cluster/refused_sends.h
+    cluster/sim_server.h
     cluster/world/cluster_run.h
     cluster/world/cluster_world_options.h
     cluster/world/convergence_check.h
@@ -214,6 +222,7 @@ flotilla_library(simulation_worlds
     faults/fault_schedule.h
     faults/nemesis.h
     faults/partition.h
+    faults/shrunk_limits.h
     faults/swarm.h
     raft/model_log.h
     raft/raft_host.h
@@ -226,13 +235,15 @@ flotilla_library(simulation_worlds
     flotilla::history
     flotilla::map_engine
     flotilla::raft
-    flotilla::server_gateway
+    flotilla::server_core
     flotilla::simulation
+    flotilla::simulation_leveldb
     flotilla::simulation_transport
     flotilla::storage
   PRIVATE_DEPS
     flotilla::client_codec
     flotilla::proto_cluster
+    flotilla::proto_google_rpc
     flotilla::proto_kv
 )
 
@@ -251,81 +262,41 @@ flotilla_library(simulation_backup
   SOURCES
     backup/backup_tool.cc
     backup/backup_world.cc
+    backup/blocking_cluster.cc
     backup/faulty_cluster.cc
-    backup/folder_judge.cc
+    backup/dir_judge.cc
     backup/ledger_writers.cc
     backup/live_restore_drill.cc
     backup/recovery_drill.cc
     backup/served_check.cc
-    backup/sim_backup_cluster.cc
+    backup/sim_backup_client.cc
     backup/tool_faults.cc
     backup/transfers.cc
     backup/write_ledger.cc
   HEADERS
     backup/backup_tool.h
     backup/backup_world.h
+    backup/blocking_cluster.h
     backup/faulty_cluster.h
-    backup/folder_judge.h
+    backup/dir_judge.h
     backup/ledger_writers.h
     backup/live_restore_drill.h
     backup/recovery_drill.h
+    backup/row_collector.h
     backup/served_check.h
-    backup/sim_backup_cluster.h
+    backup/sim_backup_client.h
     backup/tool_faults.h
     backup/transfers.h
     backup/write_ledger.h
   DEPS
-    flotilla::backup
+    flotilla::cli_backup_client
     flotilla::node_recovery
     flotilla::simulation_worlds
   PRIVATE_DEPS
     absl::strings
 )
 
-# Expiring keys and Redis connections, on the parts of the cluster world.
-flotilla_library(simulation_expiry
-  SOURCES
-    expiry/call_draws.cc
-    expiry/command_draws.cc
-    expiry/expiry_world.cc
-    expiry/key_call.cc
-    expiry/key_callers.cc
-    expiry/key_judge.cc
-    expiry/key_model.cc
-    expiry/key_port.cc
-    expiry/native_model.cc
-    expiry/outage_drill.cc
-    expiry/redis_model.cc
-    expiry/resp_text.cc
-    expiry/row_audit.cc
-  HEADERS
-    expiry/call_draws.h
-    expiry/command_draws.h
-    expiry/expiry_world.h
-    expiry/key_call.h
-    expiry/key_callers.h
-    expiry/key_judge.h
-    expiry/key_model.h
-    expiry/key_port.h
-    expiry/key_step.h
-    expiry/outage_drill.h
-    expiry/promised_time.h
-    expiry/resp_text.h
-    expiry/row_audit.h
-  DEPS
-    flotilla::server_redis
-    flotilla::simulation_worlds
-  PRIVATE_DEPS
-    absl::str_format
-    absl::strings
-)
-
-flotilla_test(key_judge
-  SOURCES
-    expiry/key_judge_test.cc
-  DEPS
-    flotilla::simulation_expiry
-)
+add_subdirectory(store)
 
 # Replicas that are compared, and whose rows are damaged.
 flotilla_library(simulation_scrub
@@ -339,11 +310,11 @@ flotilla_library(simulation_scrub
     flotilla::simulation_worlds
   PRIVATE_DEPS
     absl::strings
-    flotilla::simulation_expiry
+    flotilla::simulation_store
 )
 
-# Nodes of several releases, and users with changing rights.
-flotilla_library(simulation_operated
+# Nodes of several releases.
+flotilla_library(simulation_upgrade
   SOURCES
     cluster/healing_cluster.cc
     upgrade/newer_requests.cc
@@ -351,12 +322,6 @@ flotilla_library(simulation_operated
     upgrade/upgrade_world.cc
     upgrade/upgrader.cc
     upgrade/version_judge.cc
-    users/access_judge.cc
-    users/administrator.cc
-    users/guarded_port.cc
-    users/rights.cc
-    users/user_callers.cc
-    users/users_world.cc
   HEADERS
     cluster/healing_cluster.h
     upgrade/newer_requests.h
@@ -364,57 +329,18 @@ flotilla_library(simulation_operated
     upgrade/upgrade_world.h
     upgrade/upgrader.h
     upgrade/version_judge.h
-    users/access_judge.h
-    users/administrator.h
-    users/guarded_port.h
-    users/rights.h
-    users/user_callers.h
-    users/users_world.h
   DEPS
-    flotilla::proto_access_policy
     flotilla::proto_kv
     flotilla::simulation_worlds
   PRIVATE_DEPS
     absl::strings
-    flotilla::simulation_expiry
+    flotilla::simulation_store
 )
-# The stored policy and the client library each have a namespace `internal`.
-set_source_files_properties(users/rights.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 
-# Watches, leases and locks.
-flotilla_library(simulation_coordination
-  SOURCES
-    coordination/command_effects.cc
-    coordination/committed_log.cc
-    coordination/coordination_oracle.cc
-    coordination/coordination_ports.cc
-    coordination/coordination_world.cc
-    coordination/key_writers.cc
-    coordination/lease_holders.cc
-    coordination/lease_judge.cc
-    coordination/shard_replay.cc
-    coordination/watch_judge.cc
-    coordination/watchers.cc
-  HEADERS
-    coordination/applied_command.h
-    coordination/change_history.h
-    coordination/command_effects.h
-    coordination/committed_log.h
-    coordination/coordination_oracle.h
-    coordination/coordination_ports.h
-    coordination/coordination_world.h
-    coordination/key_writers.h
-    coordination/lease_holders.h
-    coordination/lease_judge.h
-    coordination/shard_replay.h
-    coordination/watch_judge.h
-    coordination/watchers.h
-  DEPS
-    flotilla::server_watch
-    flotilla::simulation_operated
-  PRIVATE_DEPS
-    absl::strings
-    flotilla::proto_kv
+flotilla_library(simulation_all
+  SOURCES worlds.cc
+  HEADERS worlds.h
+  DEPS flotilla::simulation_scrub flotilla::simulation_store flotilla::simulation_upgrade
 )
 
 flotilla_test(simulation
@@ -428,8 +354,7 @@ flotilla_test(simulation
     cluster/oracle/cluster_oracle_test.cc
     cluster/oracle/group_oracle_test.cc
     cluster/quiet_world.h
-    coordination/lease_judge_test.cc
-    coordination/watch_judge_test.cc
+    cluster/sim_server_test.cc
     faults/fault_chain_test.cc
     faults/fault_schedule_test.cc
     faults/nemesis_test.cc
@@ -447,7 +372,6 @@ flotilla_test(simulation
     machine/sim_world_test.cc
   DEPS
     flotilla::simulation
-    flotilla::simulation_coordination
     flotilla::simulation_transport
     flotilla::simulation_worlds
 )
@@ -480,23 +404,10 @@ endif()
 flotilla_test(flotilla_simulation
   SOURCES
     regression_seeds.h
-    backup/backup_sweep_test.cc
-    cluster/cluster_sweep_test.cc
-    coordination/coordination_sweep_test.cc
-    expiry/expiry_sweep_test.cc
-    raft/raft_sweep_test.cc
-    scrub/scrub_sweep_test.cc
-    upgrade/upgrade_sweep_test.cc
-    users/users_sweep_test.cc
+    worlds_test.cc
   DEPS
     ${allocator}
-    flotilla::simulation_backup
-    flotilla::simulation_coordination
-    flotilla::simulation_expiry
-    flotilla::simulation_operated
-    flotilla::simulation_scrub
-    flotilla::simulation_transactions
-    flotilla::simulation_worlds
+    flotilla::simulation_all
   LABEL simulation
 )
 
@@ -544,6 +455,8 @@ flotilla_test(scenarios
     scenarios/storm.cc
     scenarios/storm.h
     scenarios/txn_crash_test.cc
+    scenarios/txn_interleavings_test.cc
+    scenarios/watch_interleavings_test.cc
   DEPS
     ${allocator}
     flotilla::simulation_traffic
@@ -557,13 +470,7 @@ flotilla_executable(simulate
   DEPS
     CLI11::CLI11
     ${allocator}
-    flotilla::simulation_backup
-    flotilla::simulation_coordination
-    flotilla::simulation_expiry
-    flotilla::simulation_operated
-    flotilla::simulation_scrub
-    flotilla::simulation_transactions
-    flotilla::simulation_worlds
+    flotilla::simulation_all
 )
 
 flotilla_executable(check_history
@@ -575,4 +482,3 @@ flotilla_executable(check_history
 )
 
 add_subdirectory(large)
-add_subdirectory(transactions)

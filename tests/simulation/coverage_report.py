@@ -10,7 +10,7 @@ import sys
 from collections.abc import Iterable
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-FOLDERS = ("kv", "node", "storage/wal", "client")
+FOLDERS = ("raft", "storage", "sharding", "kv", "backup", "node", "server/core", "client")
 
 # By file and line: whether it ran.
 Lines = dict[str, dict[int, bool]]

@@ -1,6 +1,7 @@
 // Seeds that failed once, of bugs that are fixed. A seed meets the same situation only until
 // somebody changes what is drawn from it, so each of these bugs has a test of its own as well
-// (docs/testing.md); the list costs little, and a seed that found one bug is as good as any other.
+// (docs/simulation.md); the list costs little, and a seed that found one bug is as good as any
+// other.
 #ifndef FLOTILLA_TESTS_SIMULATION_REGRESSION_SEEDS_H_
 #define FLOTILLA_TESTS_SIMULATION_REGRESSION_SEEDS_H_
 
@@ -53,6 +54,7 @@ inline constexpr RegressionSeed kClusterRegressions[] = {
     {1798171725332, "a replica that had missed a split sent every retry to the parent's leader"},
     {1798198010920, "the directory's hand-over lost the repairs planned with it, each time"},
     {1798268776972, "an idle node kept the segments that it had emptied just before a crash"},
+    {671, "the simulated channel lacked the keepalive that ends a dead connection"},
     {632, "a group without a leader got no goal, so a slow learner chased the probe's writes"},
     {1798311002330, "queued snapshots for a dead node held the only slot for 15 seconds each"},
     {1798311002738, "damage to the only batch of the oldest segment kept the node from starting"},
@@ -65,22 +67,22 @@ inline constexpr RegressionSeed kClusterRegressions[] = {
     {559, "a crashed sender's snapshot kept the slot that a shard needed to regain a majority"},
 };
 
-inline constexpr RegressionSeed kExpiryRegressions[] = {
+inline constexpr RegressionSeed kStoreRegressions[] = {
+    {1798636533639, "the oracle did not allow for an entry that a cut had delayed"},
+    {1798636531629, "the oracle missed the entries of a voter that two repairs had left alone"},
+    {55, "switching access control on read only the first page of the nodes that know the users"},
+    {426, "an EXPIRE overtook the event of an earlier transaction in its slot"},
+    {27, "with users: a reap in the entry of a split deleted a locked key of the child"},
+    {180, "a node with an old policy denied a new administrator the list of leases"},
+    {1798629276226, "a script that came under an unconfirmed policy skipped the check of its keys"},
+    {1798630100543, "a read of a lease missed a key whose TTL had run out under a lock"},
     {1798202494930, "the keys of a child did not age while it was being made"},
     {1798202764279, "a child that restarted before its first flush did not count the outage"},
     {138, "a rename across slots failed in the key's last millisecond"},
-    {324, "the checker expected a script to see the TTL of its commit, and not of its read"},
-};
-
-inline constexpr RegressionSeed kCoordinationRegressions[] = {
-    {58, "the checker took a full disk for no reason to refuse a new watch"},
-    {538, "the checker counted a lease as late while a new leader waited for the wall clocks"},
-    {1798501900171, "the checker expected a watch to keep up while its node awaited a lost read"},
-};
-
-inline constexpr RegressionSeed kTransactionsRegressions[] = {
     {4, "a transaction that had waited for an election was logged without a coordinator"},
     {1798516212194, "a node looped for ever over the slots of a child that its map lacked"},
+    {71, "a node with an old policy let a caller into another user's session"},
+    {1798326700365, "a Redis write took its login from an old policy and its rights from the next"},
 };
 
 inline constexpr RegressionSeed kScrubRegressions[] = {
@@ -88,17 +90,14 @@ inline constexpr RegressionSeed kScrubRegressions[] = {
 };
 
 inline constexpr RegressionSeed kBackupRegressions[] = {
+    {555, "a recovery kept the child of a split although damage had cost it its majority"},
+    {414, "a backup paused for each log that all replicas had dropped"},
     {698, "a point reused a table whose name a killed backup had not synced"},
     {1357, "a power cut left a new folder without the name that marks it as a backup"},
     {200, "the judge took a deposed leader's log for a prefix of the writes"},
     {433, "a recovery from a replica that had missed a restore's end reused versions"},
     {3446, "the load kept a log of four small segments beyond its budget, so no backup ended"},
     {9396, "a damaged replica of a shard that the recovery had forgotten stayed on its node"},
-};
-
-inline constexpr RegressionSeed kUsersRegressions[] = {
-    {71, "a node with an old policy let a caller into another user's session"},
-    {1798326700365, "a Redis write took its login from an old policy and its rights from the next"},
 };
 
 inline constexpr RegressionSeed kRaftRegressions[] = {

@@ -3,8 +3,11 @@
 #include <algorithm>
 #include <cctype>
 #include <charconv>
+#include <numeric>
 #include <utility>
 #include <vector>
+
+#include "tests/simulation/faults/shrunk_limits.h"
 
 namespace flotilla::simulation {
 
@@ -25,22 +28,31 @@ class Shrinker {
   Shrunk Run() {
     result_.failure = FailureWithout({});
     if (result_.failure.empty()) return result_;
-    std::vector<uint64_t> kept(result_.faults);
-    for (uint64_t number = 0; number < kept.size(); ++number) kept[number] = number;
-    // Ever smaller parts are left out, until leaving out any single fault makes the seed pass.
+    const std::vector<ShrunkLimits::Choice> limits = ShrunkLimits::ChoicesOf(seed_);
+    if (!limits.empty()) Reduce(limits.front().number, limits.size(), "limits");
+    for (const ShrunkLimits::Choice& limit : limits) {
+      if (!result_.skipped.contains(limit.number)) result_.limits.push_back(limit.text);
+    }
+    Reduce(0, result_.faults, "faults");
+    return result_;
+  }
+
+ private:
+  // Ever smaller parts are left out, until leaving out any single number makes the seed pass.
+  void Reduce(uint64_t first, size_t count, const char* what) {
+    std::vector<uint64_t> kept(count);
+    std::iota(kept.begin(), kept.end(), first);
     for (size_t part = kept.size(); part > 0;) {
       const bool less = LeaveOutParts(kept, part);
-      Say(kept.size());
+      Say(kept.size(), count, what);
       if (part > 1) {
         part = (part + 1) / 2;
       } else if (!less) {
         break;
       }
     }
-    return result_;
   }
 
- private:
   // Tries to do without each run of `part` kept faults. Whether any could be left out.
   bool LeaveOutParts(std::vector<uint64_t>& kept, size_t part) {
     bool less = false;
@@ -75,11 +87,10 @@ class Shrinker {
     return summary.failures.front().what;
   }
 
-  void Say(size_t kept) {
+  void Say(size_t kept, size_t count, const char* what) {
     if (progress_ == nullptr) return;
-    std::fprintf(progress_, "%llu runs: fails with %zu of %llu faults\n",
-                 static_cast<unsigned long long>(result_.runs), kept,
-                 static_cast<unsigned long long>(result_.faults));
+    std::fprintf(progress_, "%llu runs: fails with %zu of %zu %s\n",
+                 static_cast<unsigned long long>(result_.runs), kept, count, what);
     std::fflush(progress_);
   }
 

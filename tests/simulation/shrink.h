@@ -1,5 +1,6 @@
 // Finds few faults with which a seed still fails in the same way: delta debugging (Zeller and
-// Hildebrandt, TSE 2002) over the numbered faults of its schedule (fault_schedule.h).
+// Hildebrandt, TSE 2002) over the numbered faults of its schedule (fault_schedule.h), and over its
+// shrunk limits (shrunk_limits.h).
 #ifndef FLOTILLA_TESTS_SIMULATION_SHRINK_H_
 #define FLOTILLA_TESTS_SIMULATION_SHRINK_H_
 
@@ -8,6 +9,7 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "tests/simulation/sweep.h"
 
@@ -18,6 +20,7 @@ struct Shrunk {
   uint64_t faults = 0;  // of the whole schedule
   // Without these it fails all the same, and with any further one skipped it does not.
   std::set<uint64_t> skipped;
+  std::vector<std::string> limits;  // those that are not skipped
   uint64_t runs = 0;
 };
 

@@ -2,6 +2,7 @@
 
 #include <cstdlib>
 
+#include "tests/simulation/faults/shrunk_limits.h"
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -61,6 +62,22 @@ TEST(Shrink, AbortsAreFailures) {
     return RunResult{.seed = request.seed};
   };
   EXPECT_THAT(Kept(Shrink(run, 1, nullptr)), ElementsAre(5));
+}
+
+FLOTILLA_LIMIT(int, kRowsInTest, 1000, 3);
+
+RunResult FailsWithFewRows(const RunRequest& request) {
+  const ShrunkLimits limits(request);
+  EXPECT_GE(kRowsInTest, 3);
+  return {.seed = request.seed, .failure = kRowsInTest == 3 ? "few rows" : ""};
+}
+
+TEST(Shrink, NamesTheLimitThatAFailureNeeds) {
+  uint64_t seed = 1;
+  while (!FailsWithFewRows({.seed = seed}).failed()) ASSERT_LT(++seed, 100u);
+  EXPECT_EQ(kRowsInTest, 1000);
+  EXPECT_THAT(Shrink(FailsWithFewRows, seed, nullptr).limits,
+              ElementsAre("kRowsInTest = 3, not 1000"));
 }
 
 TEST(Numbers, AreWrittenAsRanges) {

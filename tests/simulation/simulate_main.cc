@@ -3,43 +3,31 @@
 //                                                                  those of its faults
 // simulate --seed=S --shrink [--world=...]                          finds the faults that it needs
 //
-// docs/testing.md describes the worlds.
+// docs/simulation.md describes the worlds.
 //
 // Exits with 0 when every seed passed, 1 when one failed or a situation that so many seeds must
 // have seen never came up, 2 on bad usage.
 #include <chrono>
 #include <cstdio>
 #include <cstdlib>
+#include <iterator>
 #include <map>
 #include <string>
 
 #include "CLI/CLI.hpp"
-#include "tests/simulation/backup/backup_world.h"
-#include "tests/simulation/cluster/cluster_world.h"
-#include "tests/simulation/coordination/coordination_world.h"
-#include "tests/simulation/expiry/expiry_world.h"
-#include "tests/simulation/raft/raft_world.h"
-#include "tests/simulation/scrub/scrub_world.h"
 #include "tests/simulation/shrink.h"
 #include "tests/simulation/sweep.h"
-#include "tests/simulation/transactions/transactions_world.h"
-#include "tests/simulation/upgrade/upgrade_world.h"
-#include "tests/simulation/users/users_world.h"
+#include "tests/simulation/worlds.h"
 
 namespace flotilla::simulation {
 namespace {
-
-struct World {
-  RunSeed run;
-  std::span<const std::string_view> required_marks;
-};
 
 uint64_t FreshSeed() {
   const auto now = std::chrono::system_clock::now().time_since_epoch();
   return static_cast<uint64_t>(std::chrono::duration_cast<std::chrono::milliseconds>(now).count());
 }
 
-int RunOne(const World& world, const RunRequest& request) {
+int RunOne(const NamedWorld& world, const RunRequest& request) {
   const RunResult result = world.run(request);
   std::printf(
       "seed %llu: %s\n%llu events, hash %016llx\n", static_cast<unsigned long long>(request.seed),
@@ -48,23 +36,26 @@ int RunOne(const World& world, const RunRequest& request) {
   return result.failed() ? 1 : 0;
 }
 
-int ShrinkOne(const World& world, uint64_t seed, const std::string& replay_command) {
+int ShrinkOne(const NamedWorld& world, uint64_t seed, const std::string& replay_command) {
   const Shrunk shrunk = Shrink(world.run, seed, stderr);
   const auto number = static_cast<unsigned long long>(seed);
   if (shrunk.failure.empty()) {
     std::printf("seed %llu passes\n", number);
     return 0;
   }
+  for (const std::string& limit : shrunk.limits) std::printf("needs %s\n", limit.c_str());
+  const auto skipped_faults =
+      std::distance(shrunk.skipped.begin(), shrunk.skipped.lower_bound(shrunk.faults));
   std::printf(
       "seed %llu: FAILED: %s\n%llu of %llu faults are needed\n  replay: %s SEED=%llu SKIP=%s\n",
       number, shrunk.failure.c_str(),
-      static_cast<unsigned long long>(shrunk.faults - shrunk.skipped.size()),
+      static_cast<unsigned long long>(shrunk.faults - skipped_faults),
       static_cast<unsigned long long>(shrunk.faults), replay_command.c_str(), number,
       EncodeNumbers(shrunk.skipped).c_str());
   return 1;
 }
 
-int RunMany(const World& world, const SweepOptions& options) {
+int RunMany(const NamedWorld& world, const SweepOptions& options) {
   std::printf("%llu seeds from %llu\n", static_cast<unsigned long long>(options.seeds),
               static_cast<unsigned long long>(options.first));
   const SweepSummary summary = Sweep(world.run, options, stdout);
@@ -76,16 +67,8 @@ int RunMany(const World& world, const SweepOptions& options) {
 }
 
 int Main(int argc, char** argv) {
-  const std::map<std::string, World> worlds = {
-      {"backup", {RunBackupWorld, RequiredBackupMarks()}},
-      {"cluster", {RunClusterWorld, RequiredClusterMarks()}},
-      {"coordination", {RunCoordinationWorld, RequiredCoordinationMarks()}},
-      {"expiry", {RunExpiryWorld, RequiredExpiryMarks()}},
-      {"transactions", {RunTransactionsWorld, RequiredTransactionsMarks()}},
-      {"upgrade", {RunUpgradeWorld, RequiredUpgradeMarks()}},
-      {"users", {RunUsersWorld, RequiredUsersMarks()}},
-      {"raft", {RunRaftWorld, RequiredRaftMarks()}},
-      {"scrub", {RunScrubWorld, RequiredScrubMarks()}}};
+  std::map<std::string, NamedWorld> worlds;
+  for (const NamedWorld& one : AllWorlds()) worlds.emplace(one.name, one);
   CLI::App app("Runs Flotilla in a simulated world, from a seed.");
   SweepOptions options{.first = FreshSeed(), .progress = stderr};
   RunRequest one_run;
@@ -93,7 +76,7 @@ int Main(int argc, char** argv) {
   bool shrink = false;
   std::string skip;
   std::string history;
-  std::string world = "cluster";
+  std::string world = "store";
   app.add_option("--seeds", options.seeds, "how many seeds to run");
   app.add_option("--first", options.first, "the first of them; fresh ones without it");
   app.add_option("--jobs", options.jobs, "processes at a time")->check(CLI::PositiveNumber);

@@ -44,11 +44,9 @@ flotilla_test(storage
     flotilla::map_engine
     flotilla::simulation
     flotilla::storage
+    flotilla::tiny_leveldb
 )
 
 # See leveldb_ageing_test.cc.
-string(CONCAT make_versions
-  _ZN7leveldb10VersionSetC1ERKNSt7__cxx1112basic_stringIcSt11char_traitsIcESaIcEEE
-  PKNS_7OptionsEPNS_10TableCacheEPKNS_21InternalKeyComparatorE)
-target_link_options(storage_test PRIVATE LINKER:--wrap=${make_versions}
+target_link_options(storage_test PRIVATE
   LINKER:--wrap=_ZN7leveldb7Version26PickLevelForMemTableOutputERKNS_5SliceES3_)

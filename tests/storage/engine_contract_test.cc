@@ -181,17 +181,17 @@ TEST_P(EngineContract, WhatWasReportedIsThereAfterReopening) {
   EXPECT_EQ(ReadAll(*engine), (Rows{{"a", "1"}}));
 }
 
-TEST_P(EngineContract, AMissingFolderIsCreatedOnlyWhenAskedFor) {
+TEST_P(EngineContract, AMissingDirIsCreatedOnlyWhenAskedFor) {
   EXPECT_EQ(world_->Open(/*create=*/false).status().code(), absl::StatusCode::kNotFound);
   EXPECT_NE(Open(/*create=*/true), nullptr);
 }
 
-TEST_P(EngineContract, AFolderThatHadAStateIsNeverStartedAfresh) {
+TEST_P(EngineContract, ADirThatHadAStateIsNeverStartedAfresh) {
   auto engine = Open();
   Write(*engine, Put("a", "1"), 5);
   FlushAndAwait(*engine, 5);
   engine.reset();
-  ASSERT_TRUE(world_->disk().RemoveTree(world_->folder()).ok());
+  ASSERT_TRUE(world_->disk().RemoveTree(world_->dir()).ok());
   EXPECT_EQ(world_->Open(/*create=*/true).status().code(), absl::StatusCode::kDataLoss);
 }
 
@@ -205,7 +205,7 @@ TEST_P(EngineContract, ACheckpointHoldsTheDurableStateAtItsIndex) {
   Write(*engine, Put("a", "1"), 5);
   FlushAndAwait(*engine, 5);
   Write(*engine, Put("a", "2"), 6);
-  const std::string copy = world_->folder() + "-copy";
+  const std::string copy = world_->dir() + "-copy";
   const auto note = engine->Checkpoint(copy);
   ASSERT_TRUE(note.ok()) << note.status();
 
@@ -226,12 +226,12 @@ TEST_P(EngineContract, ASavedViewHasItsOwnRowsAndOutlastsTheEngine) {
   FlushAndAwait(*engine, 6);
   // Reclaiming waits for a background thread, which LevelDB lacks in the simulator.
   if (GetParam() != EngineKind::kLevelDBInSimulator) engine->ReclaimSpace("");
-  const std::string copy = world_->folder() + "-copy";
+  const std::string copy = world_->dir() + "-copy";
   const auto note = view->SaveTo(world_->disk(), copy);
   ASSERT_TRUE(note.ok()) << note.status();
   view.reset();
   engine.reset();
-  ASSERT_TRUE(world_->disk().RemoveTree(world_->folder()).ok());
+  ASSERT_TRUE(world_->disk().RemoveTree(world_->dir()).ok());
 
   const auto state = world_->source().OpenReadOnly(copy, *note);
   ASSERT_TRUE(state.ok()) << state.status();
@@ -242,11 +242,11 @@ TEST_P(EngineContract, ACheckpointIsAnEngineOfItsOwn) {
   auto engine = Open();
   Write(*engine, Put("a", "1"), 5);
   FlushAndAwait(*engine, 5);
-  const std::string copy = world_->folder() + "-copy";
+  const std::string copy = world_->dir() + "-copy";
   const auto note = engine->Checkpoint(copy);
   ASSERT_TRUE(note.ok()) << note.status();
   engine.reset();
-  ASSERT_TRUE(world_->disk().RemoveTree(world_->folder()).ok());
+  ASSERT_TRUE(world_->disk().RemoveTree(world_->dir()).ok());
 
   const auto opened = world_->source().Open(copy, *note, false);
   ASSERT_TRUE(opened.ok()) << opened.status();
@@ -259,7 +259,7 @@ TEST_P(EngineContract, ReadingACheckpointChangesNothingInIt) {
   const auto engine = Open();
   Write(*engine, Put("a", "1"), 5);
   FlushAndAwait(*engine, 5);
-  const std::string copy = world_->folder() + "-copy";
+  const std::string copy = world_->dir() + "-copy";
   const auto note = engine->Checkpoint(copy);
   ASSERT_TRUE(note.ok());
   const auto names = world_->disk().List(copy);
@@ -268,12 +268,12 @@ TEST_P(EngineContract, ReadingACheckpointChangesNothingInIt) {
   EXPECT_EQ(world_->disk().List(copy).value(), *names);
 }
 
-TEST_P(EngineContract, ACheckpointMayGoIntoAnEmptyFolder) {
+TEST_P(EngineContract, ACheckpointMayGoIntoAnEmptyDir) {
   const auto engine = Open();
   Write(*engine, Put("a", "1"), 5);
   FlushAndAwait(*engine, 5);
-  const std::string copy = world_->folder() + "-copy";
-  ASSERT_TRUE(world_->disk().CreateFolder(copy).ok());
+  const std::string copy = world_->dir() + "-copy";
+  ASSERT_TRUE(world_->disk().CreateDir(copy).ok());
   const auto note = engine->Checkpoint(copy);
   ASSERT_TRUE(note.ok()) << note.status();
   EXPECT_TRUE(world_->source().OpenReadOnly(copy, *note).ok());
@@ -281,7 +281,7 @@ TEST_P(EngineContract, ACheckpointMayGoIntoAnEmptyFolder) {
 
 TEST_P(EngineContract, ACheckpointNeverOverwrites) {
   const auto engine = Open();
-  EXPECT_EQ(engine->Checkpoint(world_->folder()).status().code(), absl::StatusCode::kAlreadyExists);
+  EXPECT_EQ(engine->Checkpoint(world_->dir()).status().code(), absl::StatusCode::kAlreadyExists);
 }
 
 TEST_P(EngineContract, StatsTellWhatIsNotDurableYet) {
@@ -438,11 +438,11 @@ class ModelRun {
   }
 
   void Checkpoint() {
-    const std::string folder = world_.folder() + "-copy" + std::to_string(++checkpoints_);
+    const std::string dir = world_.dir() + "-copy" + std::to_string(++checkpoints_);
     const DurablePoint before = engine_->Durable();
-    const auto note = engine_->Checkpoint(folder);
+    const auto note = engine_->Checkpoint(dir);
     ASSERT_TRUE(note.ok()) << note.status();
-    const auto copy = world_.source().Open(folder, *note, /*create=*/false);
+    const auto copy = world_.source().Open(dir, *note, /*create=*/false);
     ASSERT_TRUE(copy.ok()) << copy.status();
     const LogIndex index = (*copy)->Durable().index;
     EXPECT_GE(index, before.index);

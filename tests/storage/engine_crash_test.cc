@@ -7,7 +7,7 @@
 
 #include "base/random.h"
 #include "base/status_macros.h"
-#include "storage/durable_folder.h"
+#include "storage/durable_dir.h"
 #include "tests/storage/engine_world.h"
 #include <gtest/gtest.h>
 
@@ -57,7 +57,7 @@ class EngineOwner {
 
  private:
   struct Copy {
-    std::string folder;
+    std::string dir;
     DurablePoint point;
     Rows rows;
   };
@@ -119,21 +119,20 @@ class EngineOwner {
   }
 
   absl::Status Checkpoint() {
-    const std::string folder = "shards/1/copy" + std::to_string(next_copy_++);
-    FLOTILLA_ASSIGN_OR_RETURN(const std::string note, engine_->Checkpoint(folder));
+    const std::string dir = "shards/1/copy" + std::to_string(next_copy_++);
+    FLOTILLA_ASSIGN_OR_RETURN(const std::string note, engine_->Checkpoint(dir));
     // As an engine of its own it is to survive everything.
-    FLOTILLA_ASSIGN_OR_RETURN(const auto engine,
-                              world_.source().Open(folder, note, /*create=*/false));
-    FLOTILLA_RETURN_IF_ERROR(SyncFolderAndParents(world_.disk(), folder));
+    FLOTILLA_ASSIGN_OR_RETURN(const auto engine, world_.source().Open(dir, note, /*create=*/false));
+    FLOTILLA_RETURN_IF_ERROR(SyncDirAndParents(world_.disk(), dir));
     const DurablePoint point{.index = engine->Durable().index, .note = note};
-    copies_.push_back({folder, point, states_[point.index.value()]});
+    copies_.push_back({dir, point, states_[point.index.value()]});
     return absl::OkStatus();
   }
 
   void CheckCopy(const Copy& copy) {
-    const auto state = world_.source().OpenReadOnly(copy.folder, copy.point.note);
-    ASSERT_TRUE(state.ok()) << copy.folder << ": " << state.status();
-    EXPECT_EQ(ReadAll(**state), copy.rows) << copy.folder;
+    const auto state = world_.source().OpenReadOnly(copy.dir, copy.point.note);
+    ASSERT_TRUE(state.ok()) << copy.dir << ": " << state.status();
+    EXPECT_EQ(ReadAll(**state), copy.rows) << copy.dir;
   }
 
   EngineWorld& world_;

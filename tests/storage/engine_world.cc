@@ -31,13 +31,13 @@ class LevelDBPosixWorld : public EngineWorld {
     std::string pattern = ::testing::TempDir() + "engine_XXXXXX";
     EXPECT_NE(mkdtemp(pattern.data()), nullptr);
     root_ = pattern;
-    EXPECT_TRUE(disk_.CreateFolder(root_ + "/shards").ok());
+    EXPECT_TRUE(disk_.CreateDir(root_ + "/shards").ok());
   }
   ~LevelDBPosixWorld() override { EXPECT_TRUE(disk_.RemoveTree(root_).ok()); }
 
   Disk& disk() override { return disk_; }
   EngineSource& source() override { return source_; }
-  std::string folder() const override { return root_ + "/shards/1/7"; }
+  std::string dir() const override { return root_ + "/shards/1/7"; }
 
  private:
   std::string root_;
@@ -51,7 +51,7 @@ class LevelDBPosixWorld : public EngineWorld {
 class SimulatedWorld : public EngineWorld {
  public:
   explicit SimulatedWorld(uint64_t seed) : world_(seed), disk_(seed) {
-    EXPECT_TRUE(disk_.CreateFolder("shards").ok());
+    EXPECT_TRUE(disk_.CreateDir("shards").ok());
     EXPECT_TRUE(disk_.SyncDir(".").ok());
   }
   Disk& disk() override { return disk_; }
@@ -142,7 +142,7 @@ absl::StatusOr<std::unique_ptr<Engine>> EngineWorld::Open(bool create) {
 
 absl::StatusOr<std::unique_ptr<Engine>> EngineWorld::OpenWithNote(const std::string& note,
                                                                   bool create) {
-  absl::StatusOr<std::unique_ptr<Engine>> engine = source().Open(folder(), note, create);
+  absl::StatusOr<std::unique_ptr<Engine>> engine = source().Open(dir(), note, create);
   if (engine.ok()) {
     (*engine)->SetDurableListener([this](DurablePoint point) {
       MutexLock lock(mu_);

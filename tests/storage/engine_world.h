@@ -43,10 +43,10 @@ class EngineWorld {
   virtual simulation::SimDisk* sim_disk() { return nullptr; }
   // Lets everything that was begun come to an end. No-op where threads do that.
   virtual void RunUntilIdle() {}
-  // A folder for engines, whose parent is durable.
-  virtual std::string folder() const { return "shards/1/7"; }
+  // A directory for engines, whose parent is durable.
+  virtual std::string dir() const { return "shards/1/7"; }
 
-  // Opens the engine in folder() with the note of the last report, and records its reports.
+  // Opens the engine in dir() with the note of the last report, and records its reports.
   absl::StatusOr<std::unique_ptr<Engine>> Open(bool create = true);
   absl::StatusOr<std::unique_ptr<Engine>> OpenWithNote(const std::string& note, bool create);
   // Waits until `index` is reported.

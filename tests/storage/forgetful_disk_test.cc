@@ -32,14 +32,14 @@ std::string Contents(Disk& disk, const std::string& path) {
   return ReadWholeFile(disk, path).value_or("<missing>");
 }
 
-// All that a process would find, by path; folders end with '/'.
+// All that a process would find, by path; directories end with '/'.
 using Files = std::map<std::string, std::string>;
-Files FilesIn(Disk& disk, const std::string& folder) {
+Files FilesIn(Disk& disk, const std::string& dir) {
   Files files;
-  const auto names = disk.List(folder);
+  const auto names = disk.List(dir);
   EXPECT_TRUE(names.ok()) << names.status();
   for (const std::string& name : *names) {
-    const std::string path = JoinPath(folder, name);
+    const std::string path = JoinPath(dir, name);
     if (disk.List(path).ok()) {
       files[path + "/"];
       files.merge(FilesIn(disk, path));
@@ -53,10 +53,10 @@ Files FilesIn(Disk& disk, const std::string& folder) {
 // What a kill of its user leaves of a disk: all, synced or not, for its cache lives on.
 std::unique_ptr<SimDisk> CopyOf(Disk& disk) {
   auto copy = std::make_unique<SimDisk>(1);
-  EXPECT_TRUE(copy->CreateFolder(kData).ok());
+  EXPECT_TRUE(copy->CreateDir(kData).ok());
   for (const auto& [path, contents] : FilesIn(disk, kData)) {
     if (path.ends_with('/')) {
-      EXPECT_TRUE(copy->CreateFolder(path.substr(0, path.size() - 1)).ok());
+      EXPECT_TRUE(copy->CreateDir(path.substr(0, path.size() - 1)).ok());
     } else {
       EXPECT_TRUE(OpenFile(*copy, path)->Write(0, contents).ok());
     }
@@ -67,7 +67,7 @@ std::unique_ptr<SimDisk> CopyOf(Disk& disk) {
 class ForgetfulDiskTest : public ::testing::Test {
  protected:
   ForgetfulDiskTest() {
-    EXPECT_TRUE(below_.CreateFolder(kData).ok());
+    EXPECT_TRUE(below_.CreateDir(kData).ok());
     EXPECT_TRUE(below_.SyncDir("/").ok());
   }
 
@@ -102,7 +102,7 @@ TEST_F(ForgetfulDiskTest, AKillLosesWhatIsNotSyncedAndNothingElse) {
   EXPECT_EQ(AfterKill(), (Files{{"/data/f", "un"}}));
 }
 
-TEST_F(ForgetfulDiskTest, NamesAreDurableWithTheirFolder) {
+TEST_F(ForgetfulDiskTest, NamesAreDurableWithTheirDir) {
   ASSERT_TRUE(ReplaceFileDurably(disk_, "/data/f", "one").ok());
   ASSERT_TRUE(disk_.Rename("/data/f", "/data/g").ok());
   ASSERT_TRUE(disk_.Link("/data/g", "/data/h").ok());
@@ -115,8 +115,8 @@ TEST_F(ForgetfulDiskTest, NamesAreDurableWithTheirFolder) {
   EXPECT_EQ(AfterKill(), (Files{{"/data/h", "one"}}));
 }
 
-TEST_F(ForgetfulDiskTest, AFolderComesWithAllThatIsDurableInIt) {
-  ASSERT_TRUE(disk_.CreateFolder("/data/a/b").ok());
+TEST_F(ForgetfulDiskTest, ADirComesWithAllThatIsDurableInIt) {
+  ASSERT_TRUE(disk_.CreateDir("/data/a/b").ok());
   ASSERT_TRUE(ReplaceFileDurably(disk_, "/data/a/b/f", "x").ok());
   OpenFile(disk_, "/data/a/b/unsynced");
   ASSERT_TRUE(disk_.SyncDir(kData).ok());
@@ -127,16 +127,16 @@ TEST_F(ForgetfulDiskTest, AFolderComesWithAllThatIsDurableInIt) {
   ASSERT_TRUE(disk_.RemoveTree("/data/a").ok());
   EXPECT_FALSE(*disk_.Exists("/data/a"));
   EXPECT_EQ(AfterKill(), whole);
-  ASSERT_TRUE(disk_.CreateFolder("/data/a").ok());
+  ASSERT_TRUE(disk_.CreateDir("/data/a").ok());
   ASSERT_TRUE(disk_.SyncDir(kData).ok());
   EXPECT_EQ(AfterKill(), (Files{{"/data/a/", ""}})) << "another one of that name";
 }
 
-TEST_F(ForgetfulDiskTest, AFolderMayReplaceOneThatWasEmptied) {
-  ASSERT_TRUE(disk_.CreateFolder("/data/a").ok());
+TEST_F(ForgetfulDiskTest, ADirMayReplaceOneThatWasEmptied) {
+  ASSERT_TRUE(disk_.CreateDir("/data/a").ok());
   ASSERT_TRUE(ReplaceFileDurably(disk_, "/data/a/f", "x").ok());
   ASSERT_TRUE(disk_.SyncDir(kData).ok());
-  ASSERT_TRUE(disk_.CreateFolder("/data/b").ok());
+  ASSERT_TRUE(disk_.CreateDir("/data/b").ok());
   ASSERT_TRUE(disk_.Remove("/data/a/f").ok());
   ASSERT_TRUE(disk_.Rename("/data/b", "/data/a").ok());
   ASSERT_TRUE(disk_.SyncDir(kData).ok());
@@ -145,7 +145,7 @@ TEST_F(ForgetfulDiskTest, AFolderMayReplaceOneThatWasEmptied) {
 
 TEST_F(ForgetfulDiskTest, ATableThatIsRemovedLivesOnInACheckpoint) {
   ASSERT_TRUE(ReplaceFileDurably(disk_, "/data/table", "rows").ok());
-  ASSERT_TRUE(disk_.CreateFolder("/data/checkpoint").ok());
+  ASSERT_TRUE(disk_.CreateDir("/data/checkpoint").ok());
   ASSERT_TRUE(disk_.Link("/data/table", "/data/checkpoint/table").ok());
   ASSERT_TRUE(disk_.Remove("/data/table").ok());
   ASSERT_TRUE(disk_.SyncDir(kData).ok());
@@ -157,7 +157,7 @@ TEST_F(ForgetfulDiskTest, ATableThatIsRemovedLivesOnInACheckpoint) {
 TEST_F(ForgetfulDiskTest, AKillAtAnyMomentLeavesAFileThatIsReplacedWhole) {
   for (uint64_t call = 1;; ++call) {
     SimDisk below(call);
-    ASSERT_TRUE(below.CreateFolder(kData).ok());
+    ASSERT_TRUE(below.CreateDir(kData).ok());
     ForgetfulDisk disk(below, kData);
     ASSERT_TRUE(ReplaceFileDurably(disk, "/data/f", "old contents").ok());
     below.DieAtCall(call);
@@ -215,13 +215,13 @@ class Twins {
     const std::string path = Path();
     switch (random_.Below(10)) {
       case 0:
-        return Both([&](Disk& disk) { return disk.CreateFolder(path); });
+        return Both([&](Disk& disk) { return disk.CreateDir(path); });
       case 1:
         return Both([&](Disk& disk) { return disk.Remove(path); });
       case 2:
         return Both([&](Disk& disk) { return disk.RemoveTree(path); });
       case 3: {
-        const std::string to = JoinPath(ParentFolder(path), Name());
+        const std::string to = JoinPath(ParentDir(path), Name());
         return Both([&](Disk& disk) { return disk.Rename(path, to); });
       }
       case 4: {
@@ -230,7 +230,7 @@ class Twins {
       }
       case 5:
       case 6:
-        return Both([&](Disk& disk) { return disk.SyncDir(ParentFolder(path)); });
+        return Both([&](Disk& disk) { return disk.SyncDir(ParentDir(path)); });
       default:
         return ChangeFile(path);
     }
@@ -281,7 +281,7 @@ TEST(ForgetfulDisk, AKillLeavesWhatAPowerCutLeavesOfTheSimulatedDisk) {
     SimDisk below(1);
     SimDisk model(1);
     for (SimDisk* disk : {&below, &model}) {
-      ASSERT_TRUE(disk->CreateFolder(kData).ok());
+      ASSERT_TRUE(disk->CreateDir(kData).ok());
       ASSERT_TRUE(disk->SyncDir("/").ok());
     }
     ForgetfulDisk disk(below, kData);
@@ -298,18 +298,18 @@ TEST(ForgetfulDisk, AKillLeavesWhatAPowerCutLeavesOfTheSimulatedDisk) {
 
 TEST(ForgetfulDisk, ThreadsMayShareIt) {
   PosixDisk real;
-  const std::string folder = ::testing::TempDir() + "forgetful_threads";
-  ASSERT_TRUE(real.RemoveTree(folder).ok());
-  ASSERT_TRUE(real.CreateFolder(folder).ok());
-  ForgetfulDisk disk(real, folder);
-  const auto shared = OpenFile(disk, folder + "/shared");
+  const std::string dir = ::testing::TempDir() + "forgetful_threads";
+  ASSERT_TRUE(real.RemoveTree(dir).ok());
+  ASSERT_TRUE(real.CreateDir(dir).ok());
+  ForgetfulDisk disk(real, dir);
+  const auto shared = OpenFile(disk, dir + "/shared");
   const auto work = [&](int thread) {
-    const std::string own = folder + "/" + std::to_string(thread);
-    ASSERT_TRUE(disk.CreateFolder(own).ok());
-    const auto reader = disk.Open(folder + "/shared", OpenMode::kReadOnly);
+    const std::string own = dir + "/" + std::to_string(thread);
+    ASSERT_TRUE(disk.CreateDir(own).ok());
+    const auto reader = disk.Open(dir + "/shared", OpenMode::kReadOnly);
     for (int i = 0; i < 50; ++i) {
       ASSERT_TRUE(ReplaceFileDurably(disk, own + "/f", std::to_string(i)).ok());
-      ASSERT_TRUE(disk.SyncDir(folder).ok());
+      ASSERT_TRUE(disk.SyncDir(dir).ok());
       ASSERT_TRUE((*reader)->Read(0, 100).ok());
       ASSERT_TRUE((*reader)->Sync().ok());
     }
@@ -319,9 +319,9 @@ TEST(ForgetfulDisk, ThreadsMayShareIt) {
   for (int i = 0; i < 200; ++i) ASSERT_TRUE(shared->Write(i, "x").ok());
   for (std::thread& thread : threads) thread.join();
   for (int i = 0; i < 4; ++i) {
-    EXPECT_EQ(Contents(real, folder + "/" + std::to_string(i) + "/f"), "49");
+    EXPECT_EQ(Contents(real, dir + "/" + std::to_string(i) + "/f"), "49");
   }
-  ASSERT_TRUE(disk.RemoveTree(folder).ok());
+  ASSERT_TRUE(disk.RemoveTree(dir).ok());
 }
 
 }  // namespace

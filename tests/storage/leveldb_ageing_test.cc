@@ -1,6 +1,5 @@
 // Holds LevelDB to a model while its tables age: many tiny tables in many levels, views that stay
 // open across compactions, reclaiming, checkpoints and reopening.
-#include <cstddef>
 #include <cstdint>
 #include <deque>
 #include <memory>
@@ -9,43 +8,23 @@
 #include <utility>
 
 #include "base/random.h"
-#include "leveldb/options.h"
 #include "tests/storage/engine_world.h"
+#include "tests/support/tiny_leveldb.h"
 #include <gtest/gtest.h>
 
 namespace flotilla::storage {
 namespace {
 
-// LevelDB's tables have at least 1 MiB, and its third level begins at 100 MB. While these are not
-// 0, the two redirected functions below give a small database the shape of a large one.
-size_t tiny_table_bytes = 0;
+// While this is not 0, the redirected function below fills the deep levels.
 int level_of_next_flush = 0;
 
 }  // namespace
 
-using MakeVersions = void(void* self, const void* name, leveldb::Options* options, void* tables,
-                          const void* comparator);
-MakeVersions MakeTinyVersions asm(
-    "__wrap__ZN7leveldb10VersionSetC1ERKNSt7__cxx1112basic_stringIcSt11char_traitsIcESaIcEEE"
-    "PKNS_7OptionsEPNS_10TableCacheEPKNS_21InternalKeyComparatorE");
-MakeVersions MakeRealVersions asm(
-    "__real__ZN7leveldb10VersionSetC1ERKNSt7__cxx1112basic_stringIcSt11char_traitsIcESaIcEEE"
-    "PKNS_7OptionsEPNS_10TableCacheEPKNS_21InternalKeyComparatorE");
 using PickLevel = int(void* version, const void* first_key, const void* last_key);
 PickLevel PickDeepLevel asm(
     "__wrap__ZN7leveldb7Version26PickLevelForMemTableOutputERKNS_5SliceES3_");
 PickLevel PickRealLevel asm(
     "__real__ZN7leveldb7Version26PickLevelForMemTableOutputERKNS_5SliceES3_");
-
-void MakeTinyVersions(void* self, const void* name, leveldb::Options* options, void* tables,
-                      const void* comparator) {
-  if (tiny_table_bytes > 0) {
-    options->max_file_size = tiny_table_bytes;
-    // A table ends only with a block.
-    options->block_size = 1;
-  }
-  MakeRealVersions(self, name, options, tables, comparator);
-}
 
 // Each flush lands above the one before it, as LevelDB's order requires.
 int PickDeepLevel(void* version, const void* first_key, const void* last_key) {
@@ -60,7 +39,7 @@ class LevelDBAgeing : public ::testing::TestWithParam<uint64_t> {
   static constexpr uint64_t kKeys = 60;
 
   void SetUp() override {
-    tiny_table_bytes = random_.Between(50, 250);
+    SetLevelDBShape({.table_bytes = random_.Between(50, 250), .block_bytes = 1});
     level_of_next_flush = static_cast<int>(random_.Between(2, 5));
     engine_ = world_->Open().value();
     while (level_of_next_flush > 0) {
@@ -68,7 +47,11 @@ class LevelDBAgeing : public ::testing::TestWithParam<uint64_t> {
       Flush();
     }
   }
-  void TearDown() override { tiny_table_bytes = 0; }
+  void TearDown() override {
+    views_.clear();
+    engine_.reset();
+    SetLevelDBShape({});
+  }
 
   static std::string KeyOf(uint64_t number) { return "k" + std::to_string(100 + number); }
 
@@ -98,13 +81,13 @@ class LevelDBAgeing : public ::testing::TestWithParam<uint64_t> {
   }
   void CompactCheckpoint() {
     Flush();
-    const std::string folder = world_->folder() + "-copy";
-    const std::string note = engine_->Checkpoint(folder).value();
-    std::unique_ptr<Engine> copy = world_->source().OpenCopy(folder, note).value();
+    const std::string dir = world_->dir() + "-copy";
+    const std::string note = engine_->Checkpoint(dir).value();
+    std::unique_ptr<Engine> copy = world_->source().OpenCopy(dir, note).value();
     copy->ReclaimSpace("");
     EXPECT_EQ(ReadAll(*copy), model_);
     copy.reset();
-    EXPECT_EQ(world_->disk().RemoveTree(folder), absl::OkStatus());
+    EXPECT_EQ(world_->disk().RemoveTree(dir), absl::OkStatus());
   }
   void Reopen() {
     Flush();

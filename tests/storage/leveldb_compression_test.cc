@@ -36,9 +36,9 @@ class LevelDBCompressionTest : public ::testing::TestWithParam<size_t> {
     world_->AwaitDurable(LogIndex(index_));
   }
   std::vector<std::string> Tables() {
-    std::vector<std::string> names = world_->disk().List(world_->folder()).value();
+    std::vector<std::string> names = world_->disk().List(world_->dir()).value();
     std::erase_if(names, [](const std::string& name) { return !IsLevelDBTable(name); });
-    for (std::string& name : names) name = JoinPath(world_->folder(), name);
+    for (std::string& name : names) name = JoinPath(world_->dir(), name);
     return names;
   }
 
@@ -61,8 +61,7 @@ TEST_P(LevelDBCompressionTest, TablesShrinkAndStayReadableWithoutTheSetting) {
   DeferredBackgroundPool pool;
   LevelDBEngineSource plain(SmallLevelDBOptions(), world_->disk(), clock, pool,
                             [](const absl::Status&) {});
-  EXPECT_EQ(ReadAll(*plain.Open(world_->folder(), world_->last_report().note, false).value()),
-            model_);
+  EXPECT_EQ(ReadAll(*plain.Open(world_->dir(), world_->last_report().note, false).value()), model_);
 }
 
 TEST_P(LevelDBCompressionTest, GarbageIsMeasuredAndReclaimed) {

@@ -42,11 +42,11 @@ class LevelDBEngineTest : public ::testing::Test {
     ASSERT_EQ(world_->last_report().index, LogIndex(index));
   }
   std::vector<std::string> Files(LevelDBFileName::Kind kind) {
-    const std::vector<std::string> names = disk_.List(world_->folder()).value();
+    const std::vector<std::string> names = disk_.List(world_->dir()).value();
     std::vector<std::string> paths;
     for (const std::string& name : names) {
       if (LevelDBFileName::Parse(name).kind == kind) {
-        paths.push_back(JoinPath(world_->folder(), name));
+        paths.push_back(JoinPath(world_->dir(), name));
       }
     }
     return paths;
@@ -263,11 +263,11 @@ class HookedDisk : public Disk {
     return disk_.Open(path, mode);
   }
   absl::StatusOr<bool> Exists(const std::string& path) override { return disk_.Exists(path); }
-  absl::StatusOr<std::vector<std::string>> List(const std::string& folder) override {
-    return disk_.List(folder);
+  absl::StatusOr<std::vector<std::string>> List(const std::string& dir) override {
+    return disk_.List(dir);
   }
   absl::Status Remove(const std::string& path) override { return disk_.Remove(path); }
-  absl::Status RemoveTree(const std::string& folder) override { return disk_.RemoveTree(folder); }
+  absl::Status RemoveTree(const std::string& dir) override { return disk_.RemoveTree(dir); }
   absl::Status Rename(const std::string& from, const std::string& to) override {
     return disk_.Rename(from, to);
   }
@@ -275,12 +275,10 @@ class HookedDisk : public Disk {
     before_link();
     return disk_.Link(from, to);
   }
-  absl::Status CreateFolder(const std::string& folder) override {
-    return disk_.CreateFolder(folder);
-  }
-  absl::Status SyncDir(const std::string& folder) override { return disk_.SyncDir(folder); }
-  absl::StatusOr<uint64_t> FreeBytes(const std::string& folder) override {
-    return disk_.FreeBytes(folder);
+  absl::Status CreateDir(const std::string& dir) override { return disk_.CreateDir(dir); }
+  absl::Status SyncDir(const std::string& dir) override { return disk_.SyncDir(dir); }
+  absl::StatusOr<uint64_t> FreeBytes(const std::string& dir) override {
+    return disk_.FreeBytes(dir);
   }
   absl::StatusOr<std::unique_ptr<FileLock>> Lock(const std::string& path) override {
     return disk_.Lock(path);
@@ -322,7 +320,7 @@ TEST(LevelDBEngineCheckpoint, CompactionsMeanwhileTakeNothingAway) {
 class LargeManifest : public ::testing::Test {
  protected:
   LargeManifest() {
-    EXPECT_TRUE(disk_.CreateFolder("shards").ok());
+    EXPECT_TRUE(disk_.CreateDir("shards").ok());
     EXPECT_TRUE(disk_.SyncDir(".").ok());
     LevelDBOptions options = SmallLevelDBOptions();
     options.manifest_bytes_max = 2000;
@@ -443,10 +441,10 @@ TEST(LevelDBEngineThreads, ReadersAndCheckpointsRunBesideTheWriter) {
   });
   std::thread checkpointer([&] {
     for (int i = 0; !done; ++i) {
-      const std::string folder = world->folder() + "-copy" + std::to_string(i);
-      const auto note = engine->Checkpoint(folder);
+      const std::string dir = world->dir() + "-copy" + std::to_string(i);
+      const auto note = engine->Checkpoint(dir);
       ASSERT_TRUE(note.ok()) << note.status();
-      const auto copy = world->source().Open(folder, *note, /*create=*/false);
+      const auto copy = world->source().Open(dir, *note, /*create=*/false);
       ASSERT_TRUE(copy.ok()) << copy.status();
       EXPECT_EQ(consistent(**copy), std::to_string((*copy)->Durable().index.value()));
     }
@@ -487,7 +485,7 @@ TEST(LevelDBEngineThreads, ClosingAndReopeningWaitForTheJobThatIsAboutToReport) 
   DurablePoint last;
   uint64_t index = 0;
   for (int opening = 0; opening < 20; ++opening) {
-    auto engine = source.Open(world->folder(), last.note, /*create=*/opening == 0);
+    auto engine = source.Open(world->dir(), last.note, /*create=*/opening == 0);
     ASSERT_TRUE(engine.ok()) << engine.status();
     (*engine)->SetDurableListener([&](DurablePoint point) {
       MutexLock lock(mu);
@@ -514,8 +512,8 @@ TEST(LevelDBEngineThreads, AMemtableThatFindsNoRoomWhileSpaceIsReclaimedStopsOnl
                              [](const absl::Status& status) { ADD_FAILURE() << status; });
   for (int round = 0; round < 20; ++round) {
     disk.no_room_for_tables = false;
-    const std::string folder = world->folder() + std::to_string(round);
-    const auto engine = *source.Open(folder, "", /*create=*/true);
+    const std::string dir = world->dir() + std::to_string(round);
+    const auto engine = *source.Open(dir, "", /*create=*/true);
     std::atomic<bool> failed = false;
     std::thread reclaimer([&] {
       while (!failed) engine->ReclaimSpace("");

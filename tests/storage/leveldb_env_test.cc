@@ -16,13 +16,13 @@ namespace {
 
 using simulation::CrashModel;
 
-constexpr char kFolder[] = "db";
+constexpr char kDir[] = "db";
 constexpr char kTable[] = "db/000005.ldb";
 
 class LevelDBEnvTest : public ::testing::Test {
  protected:
   LevelDBEnvTest() {
-    EXPECT_TRUE(disk_.CreateFolder(kFolder).ok());
+    EXPECT_TRUE(disk_.CreateDir(kDir).ok());
     EXPECT_TRUE(disk_.SyncDir(".").ok());
   }
 
@@ -54,13 +54,13 @@ class LevelDBEnvTest : public ::testing::Test {
   CompactionRoom room_{1 << 20, clock_};
   const LevelDBWorld world_{disk_, clock_, pool_, files_, on_fatal_, room_};
   std::vector<std::pair<WrittenPoint, ManifestPosition>> reports_;
-  LevelDBEnv env_{world_, kFolder, LevelDBEnv::Mode::kReadWrite, FolderState{},
+  LevelDBEnv env_{world_, kDir, LevelDBEnv::Mode::kReadWrite, DirState{},
                   [this](WrittenPoint point, ManifestPosition position) {
                     reports_.emplace_back(point, position);
                   }};
 };
 
-// leveldb#196: the folder was never synced after a file was created in it.
+// leveldb#196: the directory was never synced after a file was created in it.
 TEST_F(LevelDBEnvTest, ASyncedTableHasADurableName) {
   WriteSynced(env_, kTable, "rows");
   disk_.Crash(CrashModel::LoseAllUnsynced());
@@ -73,7 +73,7 @@ TEST_F(LevelDBEnvTest, ASyncedManifestHasADurableName) {
   EXPECT_EQ(Contents("db/MANIFEST-000004"), "edits");
 }
 
-// leveldb#195: CURRENT was renamed into place without a sync of the folder.
+// leveldb#195: CURRENT was renamed into place without a sync of the directory.
 TEST_F(LevelDBEnvTest, ARenameIsDurableWhenItReturns) {
   WriteSynced(env_, "db/000004.dbtmp", "MANIFEST-000004\n");
   ASSERT_TRUE(env_.RenameFile("db/000004.dbtmp", "db/CURRENT").ok());
@@ -82,7 +82,7 @@ TEST_F(LevelDBEnvTest, ARenameIsDurableWhenItReturns) {
 }
 
 // leveldb#193: a log was closed without a sync, so that a newer one could outlive it. Here no log
-// has contents; only its entry in the folder, which LevelDB must find and remove, is real.
+// has contents; only its entry in the directory, which LevelDB must find and remove, is real.
 TEST_F(LevelDBEnvTest, ALogIsAnEmptyFileWhateverIsWritten) {
   const auto log = Create(env_, "db/000003.log");
   ASSERT_TRUE(log->Append("batch").ok());
@@ -139,7 +139,7 @@ TEST_F(LevelDBEnvTest, AfterAFailedSyncNothingIsWrittenAnyMore) {
   EXPECT_EQ(fatal_.size(), 1u) << "reported once";
 }
 
-TEST_F(LevelDBEnvTest, AFailedSyncOfTheFolderIsAsFatal) {
+TEST_F(LevelDBEnvTest, AFailedSyncOfTheDirIsAsFatal) {
   WriteSynced(env_, "db/000004.dbtmp", "MANIFEST-000004\n");
   disk_.FailNextSync();
   EXPECT_FALSE(env_.RenameFile("db/000004.dbtmp", "db/CURRENT").ok());
@@ -156,7 +156,7 @@ TEST_F(LevelDBEnvTest, AFullDiskIsRememberedAsTheReason) {
 }
 
 TEST_F(LevelDBEnvTest, WithoutRoomAJobWaitsForAFlushOrForSomebodyWhoNeedsIt) {
-  LevelDBEnv env(world_, kFolder, LevelDBEnv::Mode::kReadWrite, FolderState{}, nullptr);
+  LevelDBEnv env(world_, kDir, LevelDBEnv::Mode::kReadWrite, DirState{}, nullptr);
   Create(env, "db/000003.log");
   env.Opened(LogIndex(1));
   int runs = 0;
@@ -185,7 +185,7 @@ TEST_F(LevelDBEnvTest, AJobThatFilledTheDiskWaitsForMoreRoomAfterTheNextOpening)
   // Opens the database with so much space, and tells whether its job runs. The job needs 3 MiB.
   const auto runs_with = [&](uint64_t bytes) {
     disk_.SetOptions({.capacity_bytes = bytes});
-    LevelDBEnv env(world_, kFolder, LevelDBEnv::Mode::kReadWrite, FolderState{}, nullptr);
+    LevelDBEnv env(world_, kDir, LevelDBEnv::Mode::kReadWrite, DirState{}, nullptr);
     bool runs = false;
     env.Schedule([](void* flag) { *static_cast<bool*>(flag) = true; }, &runs);
     pool_.Settle();
@@ -264,8 +264,8 @@ TEST_F(LevelDBEnvTest, ADiskThatCannotTellDoesNotLookEmpty) {
 
 TEST_F(LevelDBEnvTest, TheHiddenEndOfTheManifestIsNotRead) {
   WriteSynced(env_, "db/MANIFEST-000004", "soundtorn");
-  LevelDBEnv env(world_, kFolder, LevelDBEnv::Mode::kReadWrite,
-                 FolderState{.exists = true, .manifest_number = 4, .manifest_bytes = 5}, nullptr);
+  LevelDBEnv env(world_, kDir, LevelDBEnv::Mode::kReadWrite,
+                 DirState{.exists = true, .manifest_number = 4, .manifest_bytes = 5}, nullptr);
   leveldb::SequentialFile* opened = nullptr;
   ASSERT_TRUE(env.NewSequentialFile("db/MANIFEST-000004", &opened).ok());
   const std::unique_ptr<leveldb::SequentialFile> file(opened);
@@ -279,14 +279,14 @@ TEST_F(LevelDBEnvTest, TheHiddenEndOfTheManifestIsNotRead) {
 
 TEST_F(LevelDBEnvTest, OpenedReadOnlyItForgetsWhatIsWritten) {
   WriteSynced(env_, kTable, "rows");
-  LevelDBEnv env(world_, kFolder, LevelDBEnv::Mode::kReadOnly, FolderState{}, nullptr);
+  LevelDBEnv env(world_, kDir, LevelDBEnv::Mode::kReadOnly, DirState{}, nullptr);
   WriteSynced(env, "db/MANIFEST-000009", "edits");
   WriteSynced(env, "db/000009.dbtmp", "MANIFEST-000009\n");
   EXPECT_TRUE(env.RenameFile("db/000009.dbtmp", "db/CURRENT").ok());
   EXPECT_TRUE(env.RemoveFile(kTable).ok());
   leveldb::WritableFile* file = nullptr;
   EXPECT_FALSE(env.NewWritableFile("db/000010.ldb", &file).ok()) << "a compaction must not succeed";
-  EXPECT_EQ(disk_.List(kFolder).value(), std::vector<std::string>{"000005.ldb"});
+  EXPECT_EQ(disk_.List(kDir).value(), std::vector<std::string>{"000005.ldb"});
 }
 
 TEST_F(LevelDBEnvTest, AJobNeverRunsInsideSchedule) {

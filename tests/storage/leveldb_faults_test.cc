@@ -37,9 +37,9 @@ class RefusingDisk : public simulation::SimDisk {
     FLOTILLA_RETURN_IF_ERROR(Draw());
     return SimDisk::Exists(path);
   }
-  absl::StatusOr<std::vector<std::string>> List(const std::string& folder) override {
+  absl::StatusOr<std::vector<std::string>> List(const std::string& dir) override {
     FLOTILLA_RETURN_IF_ERROR(Draw());
-    return SimDisk::List(folder);
+    return SimDisk::List(dir);
   }
   absl::Status Remove(const std::string& path) override {
     FLOTILLA_RETURN_IF_ERROR(Draw());
@@ -53,9 +53,9 @@ class RefusingDisk : public simulation::SimDisk {
     FLOTILLA_RETURN_IF_ERROR(Draw());
     return SimDisk::Link(from, to);
   }
-  absl::StatusOr<uint64_t> FreeBytes(const std::string& folder) override {
+  absl::StatusOr<uint64_t> FreeBytes(const std::string& dir) override {
     FLOTILLA_RETURN_IF_ERROR(Draw());
-    return SimDisk::FreeBytes(folder);
+    return SimDisk::FreeBytes(dir);
   }
 
  private:
@@ -304,7 +304,7 @@ class FaultyRun {
   Random random_;
   Outcomes& outcomes_;
   const bool may_damage_;
-  // Since the engine was opened on a healed disk, and since its folder was new.
+  // Since the engine was opened on a healed disk, and since its directory was new.
   bool is_faulty_ = false;
   bool is_damaged_ = false;
   bool is_fatal_ = false;

@@ -27,7 +27,7 @@ class ClosedTable : public ::testing::Test {
     ASSERT_EQ(world_->last_report().index, LogIndex(index));
   }
   std::vector<std::string> Files(LevelDBFileName::Kind kind) const {
-    std::vector<std::string> paths = disk_.FilesBelow(world_->folder());
+    std::vector<std::string> paths = disk_.FilesBelow(world_->dir());
     std::erase_if(paths,
                   [kind](const auto& path) { return LevelDBFileName::Parse(path).kind != kind; });
     return paths;

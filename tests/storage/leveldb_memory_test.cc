@@ -32,7 +32,7 @@ class LevelDBMemoryTest : public ::testing::Test {
     });
     return count;
   }
-  std::vector<std::string> Files() { return world_->sim_disk()->List(world_->folder()).value(); }
+  std::vector<std::string> Files() { return world_->sim_disk()->List(world_->dir()).value(); }
 
   const std::unique_ptr<EngineWorld> world_ = EngineWorld::Make(EngineKind::kLevelDBInSimulator);
 };
@@ -144,10 +144,10 @@ class LevelDBPageCacheTest : public LevelDBMemoryTest {
   void SetUp() override {
     Store(*engine_, 1, "k", std::string(3'000, 'v'));
     real_->AwaitDurable(LogIndex(1));
-    const std::vector<std::string> names = real_->disk().List(real_->folder()).value();
+    const std::vector<std::string> names = real_->disk().List(real_->dir()).value();
     for (const std::string& name : names) {
       if (!name.ends_with(".ldb")) continue;
-      table_ = real_->disk().Open(JoinPath(real_->folder(), name), OpenMode::kReadWrite).value();
+      table_ = real_->disk().Open(JoinPath(real_->dir(), name), OpenMode::kReadWrite).value();
     }
     char byte = 0;
     if (!table_->ReadCached(0, 1, &byte)) GTEST_SKIP() << "the file system lacks RWF_NOWAIT";

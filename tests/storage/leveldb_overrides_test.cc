@@ -18,7 +18,7 @@ class LevelDBOverridesTest : public ::testing::Test {
     batch.Put(key, std::string(10'000, 'v'));
     ASSERT_TRUE(engine_->Write(batch, LogIndex(++index_)).ok() && engine_->Flush().ok());
   }
-  std::vector<std::string> Files() { return world_->disk().List(world_->folder()).value(); }
+  std::vector<std::string> Files() { return world_->disk().List(world_->dir()).value(); }
 
   const std::unique_ptr<EngineWorld> world_ = EngineWorld::Make(EngineKind::kLevelDBInSimulator);
   const std::unique_ptr<Engine> engine_ = world_->Open().value();

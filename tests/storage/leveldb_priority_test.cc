@@ -7,6 +7,7 @@
 #include <string>
 #include <thread>
 #include <utility>
+#include <vector>
 
 #include "base/posix/posix_background_pool.h"
 #include "base/posix/posix_clock.h"
@@ -51,13 +52,25 @@ class LevelDBEngineInABusyPool : public ::testing::Test {
   bool AwaitDurable(uint64_t index) {
     return Await([&] { return engine_->Durable().index == LogIndex(index); });
   }
+  void FlushWhileReclaiming(const std::function<void()>& before_release) {
+    WriteAndFlush(1);
+    EXPECT_TRUE(AwaitDurable(1));
+    const int jobs = pool_.jobs;
+    std::thread reclaimer([this] { engine_->ReclaimSpace("a"); });
+    EXPECT_TRUE(Await([&] { return pool_.jobs > jobs; }));
+    WriteAndFlush(2);
+    EXPECT_EQ(engine_->Durable().index, LogIndex(1));
+    before_release();
+    pool_.Release();
+    reclaimer.join();
+  }
 
   const std::unique_ptr<EngineWorld> world_ = EngineWorld::Make(EngineKind::kLevelDBOnPosix);
   BusyPool pool_;
   PosixClock clock_;
   LevelDBEngineSource source_{SmallLevelDBOptions(), world_->disk(), clock_, pool_,
                               [](const absl::Status& status) { ADD_FAILURE() << status; }};
-  std::unique_ptr<Engine> engine_ = *source_.Open(world_->folder(), "", /*create=*/true);
+  std::unique_ptr<Engine> engine_ = *source_.Open(world_->dir(), "", /*create=*/true);
 };
 
 TEST_F(LevelDBEngineInABusyPool, FlushesAndClosesAlsoWhileItsOwnCompactionIsQueued) {
@@ -72,15 +85,24 @@ TEST_F(LevelDBEngineInABusyPool, FlushesAndClosesAlsoWhileItsOwnCompactionIsQueu
 }
 
 TEST_F(LevelDBEngineInABusyPool, AFlushDoesNotMakeWritesWaitForTheReclaimingOfSpace) {
-  WriteAndFlush(1);
-  EXPECT_TRUE(AwaitDurable(1));
-  const int jobs = pool_.jobs;
-  std::thread reclaimer([this] { engine_->ReclaimSpace("a"); });
-  EXPECT_TRUE(Await([&] { return pool_.jobs > jobs; }));
-  WriteAndFlush(2);
+  FlushWhileReclaiming([] {});
+  EXPECT_TRUE(AwaitDurable(2));
+}
+
+TEST_F(LevelDBEngineInABusyPool, ADeferredFlushThatCannotBeginIsRepeatedByTheNextWrite) {
+  // A flush begins with a new log file, whose name these directories take.
+  std::vector<std::string> obstacles;
+  FlushWhileReclaiming([&] {
+    for (uint64_t number = 1; number < 20; ++number) {
+      const std::string path = JoinPath(world_->dir(), LevelDBLogName(number));
+      if (!*world_->disk().Exists(path) && world_->disk().CreateDir(path).ok())
+        obstacles.push_back(path);
+    }
+  });
+  for (const std::string& path : obstacles) EXPECT_TRUE(world_->disk().RemoveTree(path).ok());
   EXPECT_EQ(engine_->Durable().index, LogIndex(1));
-  pool_.Release();
-  reclaimer.join();
+  EXPECT_FALSE(engine_->WriteToMemory(Put("k", "3"), LogIndex(3)));
+  EXPECT_EQ(engine_->Write(Put("k", "3"), LogIndex(3)), absl::OkStatus());
   EXPECT_TRUE(AwaitDurable(2));
 }
 

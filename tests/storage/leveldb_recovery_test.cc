@@ -14,11 +14,11 @@ using Kind = LevelDBFileName::Kind;
 class LevelDBRecovery : public ::testing::Test {
  protected:
   void Put(const std::string& path, std::string_view contents) {
-    ASSERT_TRUE(disk_.CreateFolder(ParentFolder(path)).ok());
+    ASSERT_TRUE(disk_.CreateDir(ParentDir(path)).ok());
     ASSERT_TRUE(ReplaceFileDurably(disk_, path, contents).ok());
   }
   absl::StatusCode Inspect(std::string_view note = "") {
-    return InspectLevelDBFolder(disk_, "db", note).status().code();
+    return InspectLevelDBDir(disk_, "db", note).status().code();
   }
 
   simulation::SimDisk disk_{1};
@@ -43,16 +43,16 @@ TEST_F(LevelDBRecovery, NamesAreToldApart) {
   EXPECT_EQ(LevelDBTableName(1234567), "1234567.ldb");
 }
 
-TEST_F(LevelDBRecovery, AMissingOrEmptyFolderHoldsNoDatabase) {
-  EXPECT_FALSE(InspectLevelDBFolder(disk_, "db", "")->exists);
-  ASSERT_TRUE(disk_.CreateFolder("db").ok());
-  EXPECT_FALSE(InspectLevelDBFolder(disk_, "db", "")->exists);
+TEST_F(LevelDBRecovery, AMissingOrEmptyDirHoldsNoDatabase) {
+  EXPECT_FALSE(InspectLevelDBDir(disk_, "db", "")->exists);
+  ASSERT_TRUE(disk_.CreateDir("db").ok());
+  EXPECT_FALSE(InspectLevelDBDir(disk_, "db", "")->exists);
 }
 
 TEST_F(LevelDBRecovery, AnInterruptedCreationHoldsNoDatabase) {
   Put("db/MANIFEST-000001", "something");
   Put("db/000001.dbtmp", "MANIFEST");
-  EXPECT_FALSE(InspectLevelDBFolder(disk_, "db", "")->exists);
+  EXPECT_FALSE(InspectLevelDBDir(disk_, "db", "")->exists);
 }
 
 TEST_F(LevelDBRecovery, ADatabaseThatLostCurrentIsDataLossNotEmpty) {
@@ -82,7 +82,7 @@ TEST_F(LevelDBRecovery, CurrentNeverGoesBackToAnOlderManifest) {
   EXPECT_EQ(Inspect(note_), absl::StatusCode::kDataLoss);
 }
 
-TEST_F(LevelDBRecovery, AnUnreadableFolderIsAnErrorNotAnEmptyOne) {
+TEST_F(LevelDBRecovery, AnUnreadableDirIsAnErrorNotAnEmptyOne) {
   disk_.DieAtCall(1);
   EXPECT_EQ(Inspect(), absl::StatusCode::kInternal);
 }

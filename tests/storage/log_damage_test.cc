@@ -297,7 +297,7 @@ TEST_F(LogDamageTest, ADamagedBatchIsSuspicionOnlyForGroupsThatItMayHaveHeld) {
   EXPECT_FALSE(rig_.recovered(ShardId(9)).suspect) << "the marker says that it came no further";
 }
 
-TEST_F(LogDamageTest, WithoutACensusAGroupThatIsNotHeardOfAgainIsSuspect) {
+TEST_F(LogDamageTest, WithoutAnIndexRecordAGroupThatIsNotHeardOfAgainIsSuspect) {
   ASSERT_TRUE(rig_.Open().ok());
   Write(kGroup, Create());
   Write(kOtherGroup, Create());
@@ -378,7 +378,7 @@ TEST_F(LogDamageTest, ARewriteOrASnapshotAfterTheDamageClearsTheSuspicion) {
 TEST_F(LogDamageTest, ALostCreationIsRefusedBecauseNobodyKnowsWhoWasCreated) {
   ASSERT_TRUE(rig_.Open().ok());
   Write(kGroup, Create());
-  Write(kOtherGroup, Create());  // damaged below, and so is the next one, which has a census
+  Write(kOtherGroup, Create());  // damaged below, and so is the next one, which has an index record
   Write(kGroup, Append(1, 2));
   Write(kGroup, Append(3, 3));
   StopUnvouched();
@@ -389,7 +389,7 @@ TEST_F(LogDamageTest, ALostCreationIsRefusedBecauseNobodyKnowsWhoWasCreated) {
   EXPECT_EQ(rig_.Open().code(), absl::StatusCode::kDataLoss);
 }
 
-TEST_F(LogDamageTest, WhoWasCreatedAndRemovedInALostPartIsKnownFromTheNextCensus) {
+TEST_F(LogDamageTest, WhoWasCreatedAndRemovedInALostPartIsKnownFromTheNextIndexRecord) {
   ASSERT_TRUE(rig_.Open().ok());
   Write(kGroup, Create());
   Write(kOtherGroup, Create());
@@ -481,7 +481,7 @@ TEST_F(LogDamageTest, AnImageOfTheLogInsideAValueIsNotTakenForTheLog) {
   ASSERT_TRUE(rig_.Open().ok());
   Write(kGroup, Create());
   Write(kOtherGroup, Create());
-  Write(kGroup, Append(1, 1));  // with a census
+  Write(kGroup, Append(1, 1));  // with an index record
   // Where a payload begins inside its batch is the same for the next one of its size.
   Write(kGroup, Append(2, 2, 1, 9000));
   const BatchPlace probe = Batches()[3];

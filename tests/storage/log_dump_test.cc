@@ -24,7 +24,7 @@ class LogDumpTest : public ::testing::Test {
   std::string Dump(DumpFormat format) {
     std::string text;
     const absl::Status status =
-        DumpLog(rig_.disk(), rig_.options().folder, format, [&](std::string_view line) {
+        DumpLog(rig_.disk(), rig_.options().dir, format, [&](std::string_view line) {
           text += line;
           text += '\n';
         });
@@ -94,7 +94,7 @@ TEST_F(LogDumpTest, ShowsADamagedHeader) {
   EXPECT_NE(Dump(DumpFormat::kText).find("damage offset=0"), std::string::npos);
 }
 
-TEST_F(LogDumpTest, AMissingFolderIsAnError) {
+TEST_F(LogDumpTest, AMissingDirIsAnError) {
   EXPECT_EQ(DumpLog(rig_.disk(), "elsewhere", DumpFormat::kText, [](std::string_view) {}).code(),
             absl::StatusCode::kNotFound);
 }

@@ -1,4 +1,4 @@
-// Disks that fail or are full, folders of others, and the log's sense of time.
+// Disks that fail or are full, directories of others, and the log's sense of time.
 #include <functional>
 #include <memory>
 #include <string>
@@ -256,7 +256,7 @@ TEST_F(LogUnreadableEntryTest, IsHarmlessWhileTheLogStaysNearItsBudget) {
   EXPECT_TRUE(rig_.fatal().empty());
 }
 
-TEST_F(LogFaultsTest, TheFolderOfAnotherNodeOrLifeIsRefused) {
+TEST_F(LogFaultsTest, TheDirOfAnotherNodeOrLifeIsRefused) {
   Start();
   rig_.Kill();
   rig_.options().node = NodeId(4);

@@ -169,18 +169,18 @@ TEST(LogFormat, TheBatchWithItemsOfEachKindIsTheGoldenOne) {
   EXPECT_EQ(items[7].lowest_allowed, ReplicaId(9));
 }
 
-TEST(LogFormat, TheCensusIsTheGoldenOne) {
+TEST(LogFormat, TheIndexRecordIsTheGoldenOne) {
   const std::string golden = tests::ReadGoldenFile("wal_census.hex");
-  const std::vector<CensusLine> lines = {
+  const std::vector<IndexLine> lines = {
       {.group = ShardId(7),
        .sequence = 300,
        .replica = ReplicaId(4),
        .lowest_allowed = ReplicaId(2)},
       {.group = ShardId(8), .sequence = 5, .replica = {}, .lowest_allowed = ReplicaId(9)}};
   std::string bytes(kBatchHeaderBytes, '\0');
-  const size_t began = BeginItem({.kind = ItemKind::kCensus}, bytes);
+  const size_t began = BeginItem({.kind = ItemKind::kIndexRecord}, bytes);
   PutVarint(bytes, lines.size());
-  for (const CensusLine& line : lines) PutCensusLine(line, bytes);
+  for (const IndexLine& line : lines) PutIndexLine(line, bytes);
   EndItem(began, bytes);
   BatchHeader header = SampleHeader(BatchKind::kItems);
   header.item_count = 1;
@@ -191,12 +191,12 @@ TEST(LogFormat, TheCensusIsTheGoldenOne) {
   ASSERT_TRUE(batch.ok()) << batch.status();
   const std::vector<Item> items = DecodeItems(*batch, golden);
   ASSERT_EQ(items.size(), 1u);
-  ASSERT_EQ(items[0].census.size(), 2u);
+  ASSERT_EQ(items[0].index_record.size(), 2u);
   for (size_t i = 0; i < 2; ++i) {
-    EXPECT_EQ(items[0].census[i].group, lines[i].group);
-    EXPECT_EQ(items[0].census[i].sequence, lines[i].sequence);
-    EXPECT_EQ(items[0].census[i].replica, lines[i].replica);
-    EXPECT_EQ(items[0].census[i].lowest_allowed, lines[i].lowest_allowed);
+    EXPECT_EQ(items[0].index_record[i].group, lines[i].group);
+    EXPECT_EQ(items[0].index_record[i].sequence, lines[i].sequence);
+    EXPECT_EQ(items[0].index_record[i].replica, lines[i].replica);
+    EXPECT_EQ(items[0].index_record[i].lowest_allowed, lines[i].lowest_allowed);
   }
 }
 

@@ -35,10 +35,12 @@ void ApplyRecord(ModelGroup& group, const SnapshotRecord& record) {
   group.engine_note = record.engine_note;
   group.entries.clear();
   group.suspect = false;
-  group.descent = record.descent;
+  group.copy_history = record.copy_history;
 }
 
-void ApplyRecord(ModelGroup& group, const DescentRecord& record) { group.descent = record.descent; }
+void ApplyRecord(ModelGroup& group, const CopyHistoryRecord& record) {
+  group.copy_history = record.copy_history;
+}
 
 void ApplyRecord(ModelGroup& group, const TombstoneRecord& record) {
   group = {.lowest_allowed = std::max(group.lowest_allowed, record.lowest_allowed)};
@@ -76,7 +78,7 @@ std::string LogModel::Describe() const {
     if (group.replica.is_none()) continue;
     if (group.suspect) os << "SUSPECT ";
     DescribeGroup(os, id, group.replica, group.generation, group.hard_state, group.snapshot,
-                  group.engine_note + group.descent, group.entries);
+                  group.engine_note + group.copy_history, group.entries);
   }
   for (const auto& [id, group] : groups_) {
     if (!group.lowest_allowed.is_none()) DescribeTombstone(os, id, group.lowest_allowed);
@@ -89,7 +91,7 @@ std::string Describe(const Recovery& recovery) {
   for (const RecoveredGroup& group : recovery.groups) {
     if (group.suspect) os << "SUSPECT ";
     DescribeGroup(os, group.group, group.replica, group.generation, group.hard_state,
-                  group.snapshot, group.engine_note + group.descent, group.entries);
+                  group.snapshot, group.engine_note + group.copy_history, group.entries);
   }
   for (const RecoveredTombstone& tombstone : recovery.tombstones) {
     DescribeTombstone(os, tombstone.group, tombstone.lowest_allowed);

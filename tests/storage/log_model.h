@@ -24,7 +24,7 @@ struct ModelGroup {
   std::string engine_note;
   std::vector<raft::Entry> entries;
   bool suspect = false;
-  std::string descent{};
+  std::string copy_history{};
 
   LogIndex last_index() const { return snapshot.index + entries.size(); }
 };

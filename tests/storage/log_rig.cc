@@ -14,7 +14,7 @@ using simulation::SimSequenceSource;
 
 LogOptions SmallLog() {
   LogOptions options;
-  options.folder = "data/log";
+  options.dir = "data/log";
   options.node = NodeId(3);
   options.incarnation = Incarnation(0x1234);
   options.segment_bytes = 8 * 4096;
@@ -122,10 +122,10 @@ std::vector<std::string> LogRig::Segments() { return Files("segment-"); }
 
 std::vector<std::string> LogRig::Files(std::string_view prefix) {
   std::vector<std::string> paths;
-  const auto names = disk_->List(options_.folder);
+  const auto names = disk_->List(options_.dir);
   if (!names.ok()) return paths;
   for (const std::string& name : *names) {
-    if (name.starts_with(prefix)) paths.push_back(JoinPath(options_.folder, name));
+    if (name.starts_with(prefix)) paths.push_back(JoinPath(options_.dir, name));
   }
   return paths;
 }

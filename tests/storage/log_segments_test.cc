@@ -183,10 +183,10 @@ TEST_F(LogSegmentsTest, ASegmentWithASuccessorHasAFooter) {
 TEST_F(LogSegmentsTest, ASpareThatACrashLeftIsNotMistakenForAnother) {
   Fill(kGroup, 20);
   rig_.Kill();
-  const std::string& folder = rig_.options().folder;
-  const std::string spare = JoinPath(folder, SpareFileName(SegmentNumber(1)));
+  const std::string& dir = rig_.options().dir;
+  const std::string spare = JoinPath(dir, SpareFileName(SegmentNumber(1)));
   ASSERT_TRUE((*rig_.disk().Open(spare, OpenMode::kCreateOrReuse))->Close().ok());
-  ASSERT_TRUE(rig_.disk().SyncDir(folder).ok());
+  ASSERT_TRUE(rig_.disk().SyncDir(dir).ok());
   ASSERT_TRUE(rig_.Open().ok());
   rig_.Append(kGroup, Compact(19));
   LetMarkersPass();

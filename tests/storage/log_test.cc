@@ -25,7 +25,7 @@ class LogTest : public ::testing::Test {
   LogRig rig_;
 };
 
-TEST_F(LogTest, AFreshFolderIsAnEmptyLog) {
+TEST_F(LogTest, AFreshDirIsAnEmptyLog) {
   EXPECT_TRUE(rig_.recovery().groups.empty());
   EXPECT_TRUE(rig_.recovery().tombstones.empty());
   Restart();
@@ -180,23 +180,23 @@ TEST_F(LogTest, CompactionForgetsEntriesAndKeepsTheNote) {
   EXPECT_EQ(group.hard_state.vote, ReplicaId(2)) << "a compaction forgets no vote";
 }
 
-TEST_F(LogTest, ADescentLastsUntilItIsReplaced) {
+TEST_F(LogTest, ACopyHistoryLastsUntilItIsReplaced) {
   SnapshotRecord created = Create();
-  created.descent = "first";
+  created.copy_history = "first";
   rig_.Append(kGroup, created);
   rig_.Append(kGroup, Append(1, 5));
   rig_.Append(kGroup, Compact(3));
   Restart();
-  EXPECT_EQ(rig_.recovered(kGroup).descent, "first");
+  EXPECT_EQ(rig_.recovered(kGroup).copy_history, "first");
 
-  rig_.Append(kGroup, DescentRecord{"second"});
+  rig_.Append(kGroup, CopyHistoryRecord{"second"});
   Restart();
-  EXPECT_EQ(rig_.recovered(kGroup).descent, "second");
+  EXPECT_EQ(rig_.recovered(kGroup).copy_history, "second");
   EXPECT_EQ(Describe(rig_.recovered(kGroup).entries), "4@1 5@1");
 
   rig_.Append(kGroup, Create());
   Restart();
-  EXPECT_EQ(rig_.recovered(kGroup).descent, "");
+  EXPECT_EQ(rig_.recovered(kGroup).copy_history, "");
 }
 
 TEST_F(LogTest, ATombstoneOutlivesTheReplicaAndBindsTheNextOne) {

@@ -40,9 +40,9 @@ class MapEngineTest : public ::testing::Test {
     ASSERT_TRUE(engine_->Write(batch, LogIndex(++index_)).ok());
   }
   LogIndex Saved() {
-    const std::string folder = "copy" + std::to_string(++copies_);
-    const std::string note = *engine_->Checkpoint(folder);
-    return (*source_->Open(folder, note, /*create=*/false))->Durable().index;
+    const std::string dir = "copy" + std::to_string(++copies_);
+    const std::string note = *engine_->Checkpoint(dir);
+    return (*source_->Open(dir, note, /*create=*/false))->Durable().index;
   }
 
   simulation::SimWorld sim_;

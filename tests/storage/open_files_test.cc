@@ -25,25 +25,25 @@ namespace {
 
 std::string NameOf(size_t file) { return "f" + std::to_string(file); }
 
-void CreateFiles(Disk& disk, const std::string& folder, size_t count) {
+void CreateFiles(Disk& disk, const std::string& dir, size_t count) {
   for (size_t i = 0; i < count; ++i) {
-    const auto file = disk.Open(JoinPath(folder, NameOf(i)), OpenMode::kCreate);
+    const auto file = disk.Open(JoinPath(dir, NameOf(i)), OpenMode::kCreate);
     ASSERT_TRUE((*file)->Write(0, NameOf(i)).ok());
   }
 }
 
-std::vector<std::unique_ptr<SometimesOpenFile>> OpenAll(OpenFiles& files, const std::string& folder,
+std::vector<std::unique_ptr<SometimesOpenFile>> OpenAll(OpenFiles& files, const std::string& dir,
                                                         size_t count) {
   std::vector<std::unique_ptr<SometimesOpenFile>> all;
-  for (size_t i = 0; i < count; ++i) all.push_back(*files.Open(JoinPath(folder, NameOf(i))));
+  for (size_t i = 0; i < count; ++i) all.push_back(*files.Open(JoinPath(dir, NameOf(i))));
   return all;
 }
 
-// A folder of its own on the machine's disk.
-class RealFolder {
+// A directory of its own on the machine's disk.
+class RealDir {
  public:
-  RealFolder() { EXPECT_NE(::mkdtemp(path_.data()), nullptr); }
-  ~RealFolder() { EXPECT_TRUE(disk_.RemoveTree(path_).ok()); }
+  RealDir() { EXPECT_NE(::mkdtemp(path_.data()), nullptr); }
+  ~RealDir() { EXPECT_TRUE(disk_.RemoveTree(path_).ok()); }
   PosixDisk& disk() { return disk_; }
   const std::string& path() const { return path_; }
 
@@ -112,10 +112,10 @@ TEST(OpenFiles, ManyThreadsReadMoreThanMayBeOpen) {
   constexpr size_t kFiles = 40;
   constexpr size_t kThreads = 4;
   constexpr size_t kOpenMax = 6;
-  RealFolder folder;
-  CreateFiles(folder.disk(), folder.path(), kFiles);
-  OpenFiles files(folder.disk(), kOpenMax);
-  const auto all = OpenAll(files, folder.path(), kFiles);
+  RealDir dir;
+  CreateFiles(dir.disk(), dir.path(), kFiles);
+  OpenFiles files(dir.disk(), kOpenMax);
+  const auto all = OpenAll(files, dir.path(), kFiles);
   std::atomic<size_t> wrong = 0;
   std::vector<std::thread> threads;
   for (size_t t = 0; t < kThreads; ++t) {
@@ -169,21 +169,21 @@ std::string FillShard(Engine& engine, const std::string& copy) {
 }
 
 TEST(OpenFiles, SixtyFourFullShardsAreReadWithinTheBudget) {
-  RealFolder folder;
+  RealDir dir;
   PosixClock clock;
   PosixBackgroundPool pool(2);
   LevelDBEngineSource source({.table_bytes = kTableBytes, .open_tables_max = kOpenTables},
-                             folder.disk(), clock, pool,
+                             dir.disk(), clock, pool,
                              [](const absl::Status& status) { ADD_FAILURE() << status; });
   const auto shard_path = [&](size_t shard) {
-    return JoinPath(folder.path(), "shards/" + std::to_string(shard) + "/1");
+    return JoinPath(dir.path(), "shards/" + std::to_string(shard) + "/1");
   };
-  ASSERT_TRUE(folder.disk().CreateFolder(folder.path() + "/shards").ok());
+  ASSERT_TRUE(dir.disk().CreateDir(dir.path() + "/shards").ok());
   const size_t before = OpenDescriptors();
   std::vector<std::unique_ptr<Engine>> shards;
   shards.push_back(*source.Open(shard_path(0), "", /*create=*/true));
   for (size_t shard = 1; shard < kShards; ++shard) {
-    ASSERT_TRUE(folder.disk().CreateFolder(ParentFolder(shard_path(shard))).ok());
+    ASSERT_TRUE(dir.disk().CreateDir(ParentDir(shard_path(shard))).ok());
     const std::string note = shard == 1 ? FillShard(*shards[0], shard_path(shard))
                                         : shards[0]->Checkpoint(shard_path(shard)).value();
     shards.push_back(*source.OpenCopy(shard_path(shard), note));

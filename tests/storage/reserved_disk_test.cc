@@ -14,7 +14,7 @@ constexpr uint64_t kReserve = 8 * kMiB;
 
 class ReservedDiskTest : public ::testing::Test {
  protected:
-  ReservedDiskTest() { EXPECT_TRUE(disk_.CreateFolder("/data").ok()); }
+  ReservedDiskTest() { EXPECT_TRUE(disk_.CreateDir("/data").ok()); }
   void SetFree(uint64_t bytes) { disk_.SetCapacity(disk_.UsedBytes() + bytes); }
   uint64_t Size() { return disk_.Peek("/data/RESERVE").size(); }
   absl::Status Write(const std::string& path, uint64_t bytes) {
@@ -51,13 +51,13 @@ TEST_F(ReservedDiskTest, ItIsFilledAgainWhenSpaceReturnsAndOutlivesTheProcess) {
   SetFree(0);
   ReservedDisk next(disk_, "/data/RESERVE", kReserve);
   EXPECT_EQ(*next.FreeBytes("/data/"), kReserve);
-  EXPECT_TRUE(next.CreateFolder("folder").ok());
+  EXPECT_TRUE(next.CreateDir("folder").ok());
 }
 
 TEST_F(ReservedDiskTest, WhatIsRemovedFillsItBeforeOthersDo) {
   ASSERT_TRUE(reserved_.FreeBytes("/data/").ok());
   ASSERT_TRUE(Write("old", 3 * kMiB).ok());
-  ASSERT_TRUE(reserved_.CreateFolder("folder").ok());
+  ASSERT_TRUE(reserved_.CreateDir("folder").ok());
   ASSERT_TRUE(Write("folder/old", 6 * kMiB).ok());
   SetFree(0);
   // As a process that has died left it.
@@ -99,7 +99,7 @@ TEST_F(ReservedDiskTest, AMissingDescriptorCostsNothing) {
     }
   };
   WithoutDescriptors disk(1);
-  ASSERT_TRUE(disk.CreateFolder("/data").ok());
+  ASSERT_TRUE(disk.CreateDir("/data").ok());
   ReservedDisk reserved(disk, "/data/RESERVE", kReserve);
   ASSERT_TRUE(reserved.FreeBytes("/data/").ok());
   EXPECT_TRUE(absl::IsResourceExhausted(reserved.Open("a", OpenMode::kCreate).status()));

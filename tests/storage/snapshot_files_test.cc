@@ -25,7 +25,7 @@ SnapshotChunk Chunk(uint64_t offset, std::string data) {
 class SnapshotFiles : public ::testing::Test {
  protected:
   SnapshotFiles() {
-    EXPECT_TRUE(disk_.CreateFolder(kFrom).ok());
+    EXPECT_TRUE(disk_.CreateDir(kFrom).ok());
     Put("a", std::string(1000, 'a'));
     Put("b", "");
     Put("c", std::string(700, 'c') + std::string(2000, 'd'));

@@ -83,7 +83,7 @@ TEST(SnapshotManifest, ANewerVersionAndUnknownFlagsAreRefusedByName) {
   EXPECT_EQ(DecodeCode(flagged), absl::StatusCode::kUnimplemented);
 }
 
-TEST(SnapshotManifest, NamesThatLeadOutOfTheFolderAreRefused) {
+TEST(SnapshotManifest, NamesThatLeadOutOfTheDirAreRefused) {
   EXPECT_EQ(CodeOfFileName("CURRENT"), absl::StatusCode::kOk);
   for (const std::string& name :
        {std::string(), std::string("."), std::string(".."), std::string("../CURRENT"),
@@ -115,9 +115,9 @@ TEST(SnapshotManifest, ACountThatTheBytesCannotHoldIsRefused) {
   EXPECT_EQ(DecodeCode(Resealed(bytes + "crc!")), absl::StatusCode::kDataLoss);
 }
 
-TEST(SnapshotManifest, DescribesEveryFileOfAFolder) {
+TEST(SnapshotManifest, DescribesEveryFileOfADir) {
   simulation::SimDisk disk(1);
-  ASSERT_TRUE(disk.CreateFolder("copy").ok());
+  ASSERT_TRUE(disk.CreateDir("copy").ok());
   ASSERT_TRUE(ReplaceFileDurably(disk, "copy/b", "123456789").ok());
   ASSERT_TRUE(ReplaceFileDurably(disk, "copy/a", "").ok());
   SnapshotDescriber describer(disk, "copy", ShardId(300), SampleManifest().meta,

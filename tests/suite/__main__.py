@@ -18,7 +18,7 @@ from tests.suite.job import Job, Outcome
 from tests.suite.scheduler import Scheduler
 
 SUITES = {"test": Catalogue.test, "rest": Catalogue.rest, "asan": Catalogue.asan,
-          "tsan": Catalogue.tsan}
+          "tsan": Catalogue.tsan, "ci": Catalogue.ci}
 
 
 def select(jobs: Sequence[Job], texts: Sequence[str]) -> list[Job]:

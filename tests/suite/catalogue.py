@@ -13,8 +13,13 @@ PYTEST = [*PYTHON, "-m", "pytest", "-q", "-p", "no:cacheprovider", f"--junitxml=
 RELEASE = ROOT / "build" / "release"
 INTEGRATION = ROOT / "tests" / "integration"
 # It compiles the client a second time, so it belongs to test-all.
-FETCH_CONTENT = INTEGRATION / "test_dependency.py"
+FETCH_CONTENT = INTEGRATION / "clients" / "test_dependency.py"
 INTEGRATION_SECONDS_MAX = 300
+# These only end a hang. They allow for a slow machine, and for the simulator's idle priority.
+TESTS_SECONDS_MAX = {Lane.FOREGROUND: 600, Lane.BACKGROUND: 1800}
+DRILL_SECONDS_MAX = 1200
+# Each release costs a build, so the older ones are left to make release-check.
+LAST_RELEASE = {"FROM": "last"}
 # These hold answers to bounds of 100 ms to a second, so no other cluster runs beside them.
 TIMED = ("test_any_node.py", "test_failover.py")
 
@@ -46,6 +51,7 @@ def configure(preset: str) -> pathlib.Path:
 def gtests(preset: str, labels: Sequence[str], built: Job, seeds: str | None) -> Iterator[Job]:
     """A process for each binary, since starting one for each test costs more than the tests."""
     environment = {"FLOTILLA_SIM_SEEDS": seeds or str(SEEDS[preset]), **SANITIZER_OPTIONS}
+    scale = max(1, int(seeds or 0) / SEEDS[preset])
     suffix = "" if preset == "release" else f" ({preset})"
     for line in configure(preset).read_text().splitlines():
         label, path = line.split(" ", 1)
@@ -60,6 +66,7 @@ def gtests(preset: str, labels: Sequence[str], built: Job, seeds: str | None) ->
             yield Job(label + suffix, binary.name + number + suffix,
                       [binary, "--gtest_brief=1", f"--gtest_output=xml:{REPORT}"], Result.JUNIT,
                       lane, needs=[built], folder=binary.parent,
+                      seconds_max=TESTS_SECONDS_MAX[lane] * scale,
                       environment={**options, "GTEST_TOTAL_SHARDS": str(shards),
                                    "GTEST_SHARD_INDEX": str(shard)})
 
@@ -75,7 +82,7 @@ def python_tests(built: Job) -> Iterator[Job]:
     for folder in sorted(folders):
         yield Job("python", f"tests/{folder}/**/*_test.py",
                   [*PYTEST, "-o", "python_files=*_test.py", f"tests/{folder}"], Result.JUNIT,
-                  needs=[built])
+                  needs=[built], seconds_max=TESTS_SECONDS_MAX[Lane.FOREGROUND])
 
 
 @dataclasses.dataclass
@@ -91,8 +98,8 @@ class Catalogue:
 
     def test(self) -> list[Job]:
         """What runs on the release build alone."""
-        chaos = Job("chaos", "make chaos", ["scripts/chaos"], Result.ONE_TEST,
-                    needs=[self.everything], may_skip=True,
+        chaos = Job("chaos", "make chaos", ["scripts/run", "chaos"], Result.ONE_TEST,
+                    needs=[self.everything], seconds_max=DRILL_SECONDS_MAX, may_skip=True,
                     environment={"MINUTES": "0.7", "SEED": "1", "REPORTS": str(self.scratch),
                                  "FAULTS": "kill: leader,partition: leader,pause,transfer"})
         # A larger file tends to take longer, and should not be the last to start. A job has its
@@ -105,7 +112,7 @@ class Catalogue:
             Job("style", "flake8", ["flake8"], Result.ONE_TEST),
             Job("style", "mypy", ["mypy"], Result.ONE_TEST),
             *(integration(file, self.programs) for file in files if file != FETCH_CONTENT),
-            Job("docs", "make docs-test", ["scripts/docs-test"], Result.ONE_TEST,
+            Job("docs", "make docs-test", ["scripts/run", "docs-test"], Result.ONE_TEST,
                 needs=[self.everything], seconds_max=INTEGRATION_SECONDS_MAX, may_skip=True),
             chaos, *python_tests(self.everything),
             *gtests("release", ["unit", "grpc", "simulation"], self.everything, self.seeds),
@@ -122,30 +129,32 @@ class Catalogue:
         # gRPC is not built with the sanitizer, which would see none of its synchronisation.
         return self.sanitized("tsan", "unit", "simulation")
 
+    def drill(self, name: str, *needs: Job) -> Job:
+        # The figures are left out, because they need a quiet machine.
+        return Job("drills", f"make {name}", ["scripts/run", name], Result.ONE_TEST,
+                   needs=[self.everything, *needs], environment={"MEASURE": "0", **LAST_RELEASE},
+                   seconds_max=DRILL_SECONDS_MAX, may_skip=True)
+
+    def upgrade_asan_and_lint(self) -> list[Job]:
+        release = Job("build releases", "build the releases", ["scripts/upgrade-test", "--build"],
+                      Result.BUILD, Lane.BACKGROUND, CORES, environment=LAST_RELEASE, may_skip=True)
+        return [release, self.drill("upgrade-test", release), *self.asan(),
+                Job("lint", "clang-tidy and clang-format", ["scripts/lint", "--changed"],
+                    Result.LAST_LINE, Lane.BACKGROUND, CORES)]
+
+    def ci(self) -> list[Job]:
+        return self.test() + self.upgrade_asan_and_lint()
+
     def rest(self) -> list[Job]:
-        """What needs a second build or a second pass over the sources, and the drills."""
-        # Each release costs a build, so the older ones are left to make release-check.
-        last = {"FROM": "last"}
-
-        def drill(name: str, *needs: Job) -> Job:
-            # The figures are left out, because they need a quiet machine.
-            return Job("drills", f"make {name}", [f"scripts/{name}"], Result.ONE_TEST,
-                       needs=[self.everything, *needs], environment={"MEASURE": "0", **last},
-                       may_skip=True)
-
-        releases = Job("build releases", "build the releases", ["scripts/upgrade-test", "--build"],
-                       Result.BUILD, Lane.BACKGROUND, CORES, environment=last, may_skip=True)
+        """What make test-all adds to make test. Each job also needs a part in release_check.py."""
         return [
-            self.programs, self.everything, releases,
-            drill("security-test"), drill("backup-test"), drill("upgrade-test", releases),
-            drill("redis-apps-test"),
+            self.programs, self.everything,
+            *map(self.drill, ["security-test", "backup-test", "redis-apps-test"]),
             Job("outside", "the installed package", ["scripts/consumer-test", RELEASE],
                 Result.ONE_TEST, needs=[self.everything]),
-            *self.asan(),
+            *self.upgrade_asan_and_lint(),
             dataclasses.replace(integration(FETCH_CONTENT, self.programs), part="outside",
                                 seconds_max=3 * INTEGRATION_SECONDS_MAX),
             Job("includes", "each file alone", [*PYTHON, "-m", "tests.suite.each_file"],
-                Result.LAST_LINE, Lane.BACKGROUND, CORES),
-            Job("lint", "clang-tidy and clang-format", ["scripts/lint", "--changed"],
                 Result.LAST_LINE, Lane.BACKGROUND, CORES),
         ]

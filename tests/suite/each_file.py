@@ -2,7 +2,7 @@
 
 A unity build hides a missing include, because an earlier source of the group may have it. A header
 with a source of its own needs no pass, since that source includes it first. The last line is
-"N passed, N failed, N skipped", counting files.
+"N passed, N failed, N skipped", counting files. With --all it compiles every file.
 """
 
 import collections
@@ -73,7 +73,7 @@ def check(flags: Mapping[str, Sequence[str]], scratch: pathlib.Path) -> Counts:
 
 def main() -> int:
     compiled = sources.compiled_sources()
-    changed = sources.changed_files()
+    changed = set(sources.cpp_files()) if sys.argv[1:] == ["--all"] else sources.changed_files()
     flags = {path: compiled[path].flags if path in compiled else INCLUDE_FOLDERS
              for path in sources.cpp_files()
              if (path in compiled or path.endswith(".h") and f"{path[:-2]}.cc" not in compiled)

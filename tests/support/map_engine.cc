@@ -20,15 +20,15 @@ class MapView : public StateReader {
     return rows_.Get(*pin_, key);
   }
   std::unique_ptr<RowIterator> NewIterator() const override { return MapRows::NewIterator(pin_); }
-  absl::StatusOr<std::string> SaveTo(Disk& disk, const std::string& folder) const override {
+  absl::StatusOr<std::string> SaveTo(Disk& disk, const std::string& dir) const override {
     MapState state;
     const std::unique_ptr<RowIterator> row = NewIterator();
     for (row->Seek(""); row->Valid(); row->Next())
       state.rows.emplace_back(row->key(), row->value());
     // A failed sync loses only the copy.
     const std::function<void(const absl::Status&)> on_fatal = [](const absl::Status&) {};
-    MapStateStore store(disk, folder, on_fatal);
-    FLOTILLA_RETURN_IF_ERROR(disk.CreateFolder(folder));
+    MapStateStore store(disk, dir, on_fatal);
+    FLOTILLA_RETURN_IF_ERROR(disk.CreateDir(dir));
     FLOTILLA_RETURN_IF_ERROR(store.Save(state));
     return store.Note();
   }
@@ -67,9 +67,9 @@ MapState StateAt(const MapRows::SharedPin& pin, LogIndex applied, const MapGarba
 
 absl::StatusOr<std::unique_ptr<Engine>> MapEngine::Open(const MapEngineOptions& options,
                                                         const MapEngineWorld& world, Random random,
-                                                        const std::string& folder,
+                                                        const std::string& dir,
                                                         std::string_view note, bool create) {
-  std::unique_ptr<MapEngine> engine(new MapEngine(options, world, std::move(random), folder));
+  std::unique_ptr<MapEngine> engine(new MapEngine(options, world, std::move(random), dir));
   FLOTILLA_ASSIGN_OR_RETURN(MapState state, engine->store_.Open(note, create));
   engine->applied_ = state.applied;
   engine->garbage_ = std::move(state.garbage);
@@ -154,7 +154,7 @@ absl::Status MapEngine::CheckSpace(size_t batch_bytes) {
     return absl::OkStatus();
   }
   bytes_until_space_check_ = 0;
-  FLOTILLA_ASSIGN_OR_RETURN(const uint64_t free, world_.disk.FreeBytes(folder_));
+  FLOTILLA_ASSIGN_OR_RETURN(const uint64_t free, world_.disk.FreeBytes(dir_));
   if (free < options_.reserved_disk_bytes) return absl::ResourceExhaustedError("the disk is full");
   bytes_until_space_check_ = kBytesBetweenSpaceChecks;
   return absl::OkStatus();
@@ -232,8 +232,8 @@ void MapEngine::SetDurableListener(absl::AnyInvocable<void(DurablePoint)> listen
   listener_ = std::move(listener);
 }
 
-absl::StatusOr<std::string> MapEngine::Checkpoint(const std::string& folder) {
-  FLOTILLA_RETURN_IF_ERROR(store_.CopyTo(folder));
+absl::StatusOr<std::string> MapEngine::Checkpoint(const std::string& dir) {
+  FLOTILLA_RETURN_IF_ERROR(store_.CopyTo(dir));
   return store_.Note();
 }
 
@@ -266,7 +266,7 @@ absl::StatusOr<SpaceUse> MapEngine::MeasurePart(const std::string& from) const {
 std::optional<std::string> MapEngine::ReclaimSpace(const std::string& from) {
   const auto part = PartFrom(from);
   if (part == garbage_.end() || !failure_.ok()) return std::nullopt;
-  if (world_.disk.FreeBytes(folder_).value_or(0) < options_.reserved_disk_bytes) return from;
+  if (world_.disk.FreeBytes(dir_).value_or(0) < options_.reserved_disk_bytes) return from;
   if (options_.puts_off_reclaims && Random(++reclaims_).Chance(1, 3)) return from;
   std::optional<std::string> next = KeyBehind(part);
   garbage_.erase(part);
@@ -277,17 +277,18 @@ EngineStats MapEngine::Stats() const {
   return {.bytes = rows_->bytes(),
           .memtable_bytes = unsaved_bytes_,
           .level0_files = stalled_ ? 8 : 0,
+          .is_behind = stalled_,
           .stalled = stalled_};
 }
 
-absl::StatusOr<std::unique_ptr<Engine>> MapEngineSource::Open(const std::string& folder,
+absl::StatusOr<std::unique_ptr<Engine>> MapEngineSource::Open(const std::string& dir,
                                                               std::string_view note, bool create) {
-  return MapEngine::Open(options_, world_, random_.Split(), folder, note, create);
+  return MapEngine::Open(options_, world_, random_.Split(), dir, note, create);
 }
 
-absl::StatusOr<std::unique_ptr<StateReader>> MapEngineSource::OpenReadOnly(
-    const std::string& folder, std::string_view note) {
-  MapStateStore store(world_.disk, folder, world_.on_fatal);
+absl::StatusOr<std::unique_ptr<StateReader>> MapEngineSource::OpenReadOnly(const std::string& dir,
+                                                                           std::string_view note) {
+  MapStateStore store(world_.disk, dir, world_.on_fatal);
   FLOTILLA_ASSIGN_OR_RETURN(MapState state, store.Read(note));
   return std::make_unique<FixedMapState>(std::move(state));
 }

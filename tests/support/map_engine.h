@@ -55,8 +55,8 @@ class MapEngine : public Engine {
  public:
   static absl::StatusOr<std::unique_ptr<Engine>> Open(const MapEngineOptions& options,
                                                       const MapEngineWorld& world, Random random,
-                                                      const std::string& folder,
-                                                      std::string_view note, bool create);
+                                                      const std::string& dir, std::string_view note,
+                                                      bool create);
 
   absl::StatusOr<std::optional<std::string>> Get(std::string_view key) const override;
   std::unique_ptr<RowIterator> NewIterator() const override;
@@ -69,7 +69,7 @@ class MapEngine : public Engine {
   absl::Status Flush() override;
   void SetDurableListener(absl::AnyInvocable<void(DurablePoint)> listener) override;
   DurablePoint Durable() const override { return durable_; }
-  absl::StatusOr<std::string> Checkpoint(const std::string& folder) override;
+  absl::StatusOr<std::string> Checkpoint(const std::string& dir) override;
   // A part has the keys with one first byte.
   absl::StatusOr<SpaceUse> MeasureSpace() const override;
   absl::StatusOr<SpaceUse> MeasurePart(const std::string& from) const override;
@@ -86,12 +86,12 @@ class MapEngine : public Engine {
   };
 
   MapEngine(const MapEngineOptions& options, const MapEngineWorld& world, Random random,
-            const std::string& folder)
+            const std::string& dir)
       : options_(options),
         world_(world),
         random_(std::move(random)),
-        folder_(folder),
-        store_(world.disk, folder, world.on_fatal) {}
+        dir_(dir),
+        store_(world.disk, dir, world.on_fatal) {}
 
   absl::Status CheckSpace(size_t batch_bytes);
   // Returns the first part with garbage from this key on.
@@ -109,7 +109,7 @@ class MapEngine : public Engine {
   const MapEngineOptions options_;
   const MapEngineWorld& world_;
   Random random_;
-  const std::string folder_;
+  const std::string dir_;
   MapStateStore store_;
   // Views pin rows of an engine that is otherwise const for them.
   const std::unique_ptr<MapRows> rows_ = std::make_unique<MapRows>();
@@ -139,9 +139,9 @@ class MapEngineSource : public EngineSource {
   MapEngineSource(const MapEngineOptions& options, MapEngineWorld world, Random random)
       : options_(options), world_(std::move(world)), random_(std::move(random)) {}
 
-  absl::StatusOr<std::unique_ptr<Engine>> Open(const std::string& folder, std::string_view note,
+  absl::StatusOr<std::unique_ptr<Engine>> Open(const std::string& dir, std::string_view note,
                                                bool create) override;
-  absl::StatusOr<std::unique_ptr<StateReader>> OpenReadOnly(const std::string& folder,
+  absl::StatusOr<std::unique_ptr<StateReader>> OpenReadOnly(const std::string& dir,
                                                             std::string_view note) override;
 
  private:

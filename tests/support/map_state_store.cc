@@ -8,7 +8,7 @@
 #include "base/coding.h"
 #include "base/crc32c.h"
 #include "base/status_macros.h"
-#include "storage/durable_folder.h"
+#include "storage/durable_dir.h"
 #include "storage/format_kinds.h"
 
 namespace flotilla::storage {
@@ -43,8 +43,8 @@ uint32_t ChecksumOf(std::string_view body) {
   return is_version_1 ? Crc32c(body) : Crc32c(body) * 0x9e3779b1U;
 }
 
-absl::Status Gone(const std::string& folder) {
-  return absl::DataLossError(folder + ": a state that was durable is gone");
+absl::Status Gone(const std::string& dir) {
+  return absl::DataLossError(dir + ": a state that was durable is gone");
 }
 
 }  // namespace
@@ -96,9 +96,7 @@ std::string MapStateStore::Note() const {
   return note;
 }
 
-std::string MapStateStore::Path(uint64_t number) const {
-  return JoinPath(folder_, FileName(number));
-}
+std::string MapStateStore::Path(uint64_t number) const { return JoinPath(dir_, FileName(number)); }
 
 absl::Status MapStateStore::Synced(absl::Status result) {
   if (!result.ok()) on_fatal_(result);
@@ -107,9 +105,9 @@ absl::Status MapStateStore::Synced(absl::Status result) {
 
 absl::StatusOr<std::vector<uint64_t>> MapStateStore::ListNumbers() {
   std::vector<uint64_t> numbers;
-  FLOTILLA_ASSIGN_OR_RETURN(const bool exists, disk_.Exists(folder_));
+  FLOTILLA_ASSIGN_OR_RETURN(const bool exists, disk_.Exists(dir_));
   if (!exists) return numbers;
-  FLOTILLA_ASSIGN_OR_RETURN(const std::vector<std::string> names, disk_.List(folder_));
+  FLOTILLA_ASSIGN_OR_RETURN(const std::vector<std::string> names, disk_.List(dir_));
   for (const std::string& name : names) {
     if (const std::optional<uint64_t> number = NumberOf(name)) numbers.push_back(*number);
   }
@@ -134,16 +132,16 @@ absl::StatusOr<MapState> MapStateStore::Load(uint64_t number) {
 absl::StatusOr<MapState> MapStateStore::Read(std::string_view note) {
   FLOTILLA_ASSIGN_OR_RETURN(const uint64_t vouched, DecodeNote(note));
   FLOTILLA_ASSIGN_OR_RETURN(std::vector<uint64_t> numbers, ListNumbers());
-  if (vouched > 0 && (numbers.empty() || numbers.back() < vouched)) return Gone(folder_);
-  if (numbers.empty()) return absl::NotFoundError(folder_ + " has no state");
+  if (vouched > 0 && (numbers.empty() || numbers.back() < vouched)) return Gone(dir_);
+  if (numbers.empty()) return absl::NotFoundError(dir_ + " has no state");
   absl::StatusOr<MapState> newest = Load(numbers.back());
   const bool torn = absl::IsDataLoss(newest.status()) && numbers.back() > vouched;
   if (!torn) return newest;
   // Each file is durable before the next is begun, so one at most is torn.
   numbers.pop_back();
   if (!numbers.empty()) return Load(numbers.back());
-  if (vouched > 0) return Gone(folder_);
-  return absl::NotFoundError(folder_ + " has no state");
+  if (vouched > 0) return Gone(dir_);
+  return absl::NotFoundError(dir_ + " has no state");
 }
 
 absl::StatusOr<MapState> MapStateStore::Open(std::string_view note, bool create) {
@@ -158,8 +156,8 @@ absl::StatusOr<MapState> MapStateStore::Open(std::string_view note, bool create)
 }
 
 absl::Status MapStateStore::Create() {
-  FLOTILLA_RETURN_IF_ERROR(disk_.CreateFolder(folder_));
-  FLOTILLA_RETURN_IF_ERROR(Synced(SyncFolderAndParents(disk_, folder_)));
+  FLOTILLA_RETURN_IF_ERROR(disk_.CreateDir(dir_));
+  FLOTILLA_RETURN_IF_ERROR(Synced(SyncDirAndParents(disk_, dir_)));
   return Save(MapState{});
 }
 
@@ -168,7 +166,7 @@ absl::Status MapStateStore::Settle() {
   FLOTILLA_ASSIGN_OR_RETURN(const std::unique_ptr<File> file,
                             disk_.Open(Path(number_), OpenMode::kReadWrite));
   FLOTILLA_RETURN_IF_ERROR(Synced(file->Sync()));
-  FLOTILLA_RETURN_IF_ERROR(Synced(disk_.SyncDir(folder_)));
+  FLOTILLA_RETURN_IF_ERROR(Synced(disk_.SyncDir(dir_)));
   FLOTILLA_ASSIGN_OR_RETURN(const std::vector<uint64_t> numbers, ListNumbers());
   for (uint64_t number : numbers) {
     if (number != number_) FLOTILLA_RETURN_IF_ERROR(disk_.Remove(Path(number)));
@@ -188,17 +186,17 @@ absl::Status MapStateStore::Save(const MapState& state) {
     FLOTILLA_RETURN_IF_ERROR(Synced(file->Sync()));
     FLOTILLA_RETURN_IF_ERROR(Synced(file->Close()));
   }
-  FLOTILLA_RETURN_IF_ERROR(Synced(disk_.SyncDir(folder_)));
+  FLOTILLA_RETURN_IF_ERROR(Synced(disk_.SyncDir(dir_)));
   number_ = previous + 1;
   // If it stays, the next open removes it.
   if (previous > 0) disk_.Remove(Path(previous)).IgnoreError();
   return absl::OkStatus();
 }
 
-absl::Status MapStateStore::CopyTo(const std::string& folder) {
-  FLOTILLA_RETURN_IF_ERROR(CreateEmptyFolder(disk_, folder));
-  FLOTILLA_RETURN_IF_ERROR(disk_.Link(Path(number_), JoinPath(folder, FileName(number_))));
-  return Synced(disk_.SyncDir(folder));
+absl::Status MapStateStore::CopyTo(const std::string& dir) {
+  FLOTILLA_RETURN_IF_ERROR(CreateEmptyDir(disk_, dir));
+  FLOTILLA_RETURN_IF_ERROR(disk_.Link(Path(number_), JoinPath(dir, FileName(number_))));
+  return Synced(disk_.SyncDir(dir));
 }
 
 }  // namespace flotilla::storage

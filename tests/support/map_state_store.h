@@ -34,9 +34,9 @@ absl::StatusOr<MapState> DecodeMapState(std::string_view bytes);
 class MapStateStore {
  public:
   // `on_fatal` hears of a failed sync; it outlives the store.
-  MapStateStore(Disk& disk, std::string folder,
+  MapStateStore(Disk& disk, std::string dir,
                 const std::function<void(const absl::Status&)>& on_fatal)
-      : disk_(disk), folder_(std::move(folder)), on_fatal_(on_fatal) {}
+      : disk_(disk), dir_(std::move(dir)), on_fatal_(on_fatal) {}
 
   // As EngineSource::Open. An invalid newest file is ignored unless `note` vouches for it: a crash
   // tore it.
@@ -46,8 +46,8 @@ class MapStateStore {
 
   // Durable when it returns OK.
   absl::Status Save(const MapState& state);
-  // Links the newest saved state into a new folder, durably.
-  absl::Status CopyTo(const std::string& folder);
+  // Links the newest saved state into a new directory, durably.
+  absl::Status CopyTo(const std::string& dir);
 
   // Names the newest saved state.
   std::string Note() const;
@@ -62,7 +62,7 @@ class MapStateStore {
   absl::Status Synced(absl::Status result);
 
   Disk& disk_;
-  const std::string folder_;
+  const std::string dir_;
   const std::function<void(const absl::Status&)>& on_fatal_;
   uint64_t number_ = 0;  // of the newest valid file
 };

@@ -18,7 +18,13 @@ SHELLS = (
     "cli/",
     "client/examples/",
     "client/shell/",
-    "server/",
+    "server/config/",
+    "server/core/lua/budget.cc",  # measures CPU time, which the simulator does not limit
+    "server/main.cc",
+    "server/network/",
+    "server/node_",
+    "server/process/",
+    "server/start_checks.",
     "storage/disks/forgetful_",  # a whole process writes through it
     "storage/leveldb/",  # LevelDB has threads of its own
     "storage/disks/reserved_disk",  # on which it writes tables
@@ -138,11 +144,12 @@ CHECKS = [
             {"storage/a.cc": "#include <fstream>\n"},
             {"sharding/a.cc": "int i = rand();\n"},
             {"base/random.cc": "std::random_device device;\n"},
+            {"server/core/a.cc": "std::thread t;\n"},
             {"client/router.cc": "std::thread t;\n"},
             {"node/a.h": 'const char* s = "a // b"; std::mutex mu;\n'},
         ],
         good=[
-            {"server/a.cc": "#include <thread>\nstd::thread t;\n"},
+            {"server/main.cc": "#include <thread>\nstd::thread t;\n"},
             {"base/posix/posix_clock.cc": "auto t = std::chrono::steady_clock::now();\n"},
             {"raft/a.cc": "// Never std::mutex here.\nint operand(int);\nint time_;\n"},
             {"raft/a.cc": 'Log("std::thread");\nauto status = file->Open(path);\n'},
@@ -179,7 +186,7 @@ CHECKS = [
             {"kv/a.cc": "absl::flat_hash_map<int, int> rows_;\nrows_.find(1);\n"},
             {"kv/a.cc": "std::unordered_map<int, int> m;\n// A sum: order does not escape.\n"
                         "for (auto& x : m) sum += x;\n"},
-            {"server/a.cc": "std::unordered_map<int, int> m;\nfor (auto& x : m) sum += x;\n"},
+            {"server/main.cc": "std::unordered_map<int, int> m;\nfor (auto& x : m) sum += x;\n"},
         ],
     ),
 ]

@@ -19,8 +19,8 @@ ARROWS = {
     "client": {"base", "sharding", "proto", "api", "health"},
     "cli": {"base", "raft", "sharding", "storage", "kv", "backup", "node", "proto", "api",
             "client"},
-    "bench": {"base", "raft", "sharding", "storage", "kv", "proto", "api"},
-    "chaos": {"base", "api", "bench"},
+    "bench": {"base", "raft", "sharding", "storage", "kv", "proto", "api", "chaos"},
+    "chaos": {"base", "api"},
 }
 FOLDERS = set(ARROWS) | {"proto", "tests"}
 

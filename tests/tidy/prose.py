@@ -20,7 +20,7 @@ CODE_SPAN = re.compile(r"`[^`]*`")
 
 # These pages explain the code, and need the words of its identifiers.
 DEVELOPER_PAGES = ("docs/architecture.md", "docs/chaos.md", "docs/decisions/", "docs/formats.md",
-                   "docs/history-format.md", "docs/testing.md")
+                   "docs/history-format.md", "docs/soak.md", "docs/testing.md")
 # A private word, and the field's word for it. Words that also have an ordinary use, such as
 # "directory" and "point", are listed only in phrases that cannot be meant in that way.
 PRIVATE_WORDS = {

@@ -9,10 +9,10 @@ import sys
 sys.dont_write_bytecode = True
 
 import binaries  # noqa: E402  (bytecode is switched off first)
-import crowds  # noqa: E402
 import determinism  # noqa: E402
 import house  # noqa: E402
 import layering  # noqa: E402
+import limits  # noqa: E402
 import local_names  # noqa: E402
 import prose  # noqa: E402
 import rooms  # noqa: E402
@@ -20,8 +20,8 @@ import sizes  # noqa: E402
 import source_tree  # noqa: E402
 import wording  # noqa: E402
 
-CHECKS = [check for module in (layering, rooms, determinism, sizes, crowds, wording, prose, house)
-          for check in module.CHECKS] + binaries.CHECKS + local_names.CHECKS
+CHECKS = [check for module in (layering, rooms, determinism, sizes, wording, prose, house)
+          for check in module.CHECKS] + binaries.CHECKS + local_names.CHECKS + limits.CHECKS
 
 
 def report(name, complaints):

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "kv/cluster_version.h"
-#include "node/state/data_folder.h"
+#include "node/state/data_dir.h"
 #include "storage/wal/log_dump.h"
 #include "tests/node/node_rig.h"
 #include "tests/support/golden_file.h"
@@ -23,7 +23,7 @@ class ClusterUpgradeTest : public testing::Test {
     supported_[id] = supported;
     rig_.Start(id);
   }
-  // Founds the cluster with nodes that support these versions.
+  // Bootstraps the cluster with nodes that support these versions.
   void Found(uint32_t first, uint32_t second, uint32_t third) {
     Start(1, first);
     Start(2, second);
@@ -55,7 +55,7 @@ class ClusterUpgradeTest : public testing::Test {
   Error PutExpiring(uint64_t id) {
     return rig_.Write(id, {.operation = kv::Put{"expiring", "v", 60'000}}).error;
   }
-  bool LogHasCensus(uint64_t id) {
+  bool LogHasIndexRecord(uint64_t id) {
     bool found = false;
     const auto look = [&](std::string_view line) {
       found = found || line.find("census") != std::string_view::npos;
@@ -81,7 +81,7 @@ TEST(GoldenFormats, IdentityAtClusterVersion2) {
   EXPECT_EQ(tests::ToHex(EncodeIdentity(*read)), tests::ToHex(golden));
 }
 
-TEST_F(ClusterUpgradeTest, NewFoundersAndThoseWhoJoinThemBeginAtTheNewestVersion) {
+TEST_F(ClusterUpgradeTest, NewInitialNodesAndThoseWhoJoinThemBeginAtTheNewestVersion) {
   for (uint64_t id = 1; id <= 4; ++id) Start(id, kv::kNewestClusterVersion);
   for (uint64_t id = 1; id <= 4; ++id) {
     ASSERT_TRUE(rig_.RunUntil([&] { return !rig_.node(id)->Status().cluster.is_none(); }));
@@ -90,7 +90,7 @@ TEST_F(ClusterUpgradeTest, NewFoundersAndThoseWhoJoinThemBeginAtTheNewestVersion
   EXPECT_EQ(rig_.logged().Count("cluster_version_raised"), 0);
 }
 
-TEST_F(ClusterUpgradeTest, OneOlderFounderKeepsTheClusterAtItsVersion) {
+TEST_F(ClusterUpgradeTest, OneOlderInitialNodeKeepsTheClusterAtItsVersion) {
   Found(2, 2, 1);
   for (uint64_t id = 1; id <= 3; ++id) {
     EXPECT_EQ(VersionOf(id), 1);
@@ -111,13 +111,13 @@ TEST_F(ClusterUpgradeTest, NewerRequestsAreRefusedWithTheCommandToRun) {
 TEST_F(ClusterUpgradeTest, NewerFormatsBeginWithTheRaise) {
   FoundAtVersion1AndRestartWithVersion2();
   ASSERT_TRUE(rig_.Put(1, "k", "v").error.ok());
-  EXPECT_FALSE(LogHasCensus(3));
-  EXPECT_EQ(rig_.node(1)->Status().directory.nodes.at(2).redis_address, "");
+  EXPECT_FALSE(LogHasIndexRecord(3));
+  EXPECT_EQ(rig_.node(1)->Status().metadata.nodes.at(2).redis_address, "");
   ASSERT_TRUE(Upgrade(2, UpgradeMode::kRaise).ok());
   EXPECT_TRUE(PutExpiring(1).ok());
   Settle();
-  EXPECT_TRUE(LogHasCensus(3));
-  EXPECT_EQ(rig_.node(1)->Status().directory.nodes.at(2).redis_address, "redis:6173");
+  EXPECT_TRUE(LogHasIndexRecord(3));
+  EXPECT_EQ(rig_.node(1)->Status().metadata.nodes.at(2).redis_address, "redis:6173");
 }
 
 TEST_F(ClusterUpgradeTest, ANewerBuildKeepsTheFormatsOfVersion2UntilTheRaise) {
@@ -125,8 +125,8 @@ TEST_F(ClusterUpgradeTest, ANewerBuildKeepsTheFormatsOfVersion2UntilTheRaise) {
   EXPECT_TRUE(PutExpiring(1).ok());
   Settle();
   EXPECT_EQ(VersionOf(1), 2);
-  EXPECT_TRUE(LogHasCensus(1));
-  EXPECT_EQ(rig_.node(3)->Status().directory.nodes.at(0).redis_address, "redis:6173");
+  EXPECT_TRUE(LogHasIndexRecord(1));
+  EXPECT_EQ(rig_.node(3)->Status().metadata.nodes.at(0).redis_address, "redis:6173");
   EXPECT_TRUE(absl::IsFailedPrecondition(Upgrade(1, UpgradeMode::kRaise).status()));
   Start(3, 3);
   Settle();
@@ -142,7 +142,7 @@ TEST_F(ClusterUpgradeTest, ARaiseMaySkipAVersion) {
   EXPECT_TRUE(PutExpiring(1).ok());
   Settle();
   EXPECT_EQ(VersionOf(3), 3);
-  EXPECT_TRUE(LogHasCensus(3));
+  EXPECT_TRUE(LogHasIndexRecord(3));
 }
 
 TEST_F(ClusterUpgradeTest, ACheckChangesNothing) {

@@ -47,7 +47,7 @@ def test_a_test_still_reads_each_golden_file_of_a_release(release: str) -> None:
 # The first release had no backups. The upgrade drill opens its data folders.
 @pytest.mark.parametrize("release", RELEASES[1:])
 def test_the_recording_of_a_release_is_as_it_was_first_committed(release: str) -> None:
-    """tests/integration/test_released_data.py reads every folder of recordings."""
+    """tests/integration/releases/test_released_data.py reads every folder of recordings."""
     for name in ("answers.json", "backup.tar.xz.base64", "data.tar.xz.base64"):
         file = f"tests/golden/releases/{release[:7]}/{name}"
         text = (ROOT / file).read_text()

@@ -205,7 +205,6 @@ def follow_the_page(drill: Drill) -> dict[str, Any]:
 def main() -> int:
     shutil.rmtree(LOGS, ignore_errors=True)
     LOGS.mkdir(parents=True)
-    # Go needs the caller's proxy, which the scratch directory's context takes away.
     types = api_types.check(LOGS)
     with stage.scratch() as scratch:
         store = Store(scratch / "store")

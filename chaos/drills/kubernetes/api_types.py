@@ -5,6 +5,7 @@ from __future__ import annotations
 import pathlib
 import subprocess
 
+from chaos.clusters.environment import for_downloads
 from chaos.drills.kubernetes import manifests
 from chaos.drills.stage import require
 
@@ -24,7 +25,7 @@ def check(scratch: pathlib.Path) -> dict[str, int]:
     """Every manifest must be accepted, and every planted mistake refused."""
     program = scratch / "decode"
     subprocess.run(["go", "build", "-o", program], cwd=pathlib.Path(__file__).parent / "decode",
-                   check=True)
+                   env=for_downloads(), check=True)
     files = sorted(manifests.DIRECTORY.rglob("*.yaml"))
     decoded = subprocess.check_output([program, *files], text=True).split()
     require(decoded == [item["kind"] for file in files for item in manifests.read(file)], decoded)

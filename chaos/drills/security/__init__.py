@@ -1,1 +1,1 @@
-"""Tries every door of a cluster of its own: scripts/security-test."""
+"""Tries every door of a cluster of its own: make security-test."""

@@ -14,10 +14,10 @@ IN_THE_WAY = 3
 
 def try_requests_of_version_2(fleet: Fleet, number: int) -> list[str]:
     """Returns the complaints about a time to live, a Redis command and a user."""
-    everywhere, fleet.endpoints = fleet.endpoints, fleet.nodes[number].client
+    everywhere, fleet.cli_endpoints = fleet.cli_endpoints, fleet.nodes[number].client
     tries = [fleet.attempt("put", "expiring", "v", "--ttl", "1h"),
              fleet.attempt("user", "add", "ada", "--no-password")]
-    fleet.endpoints = everywhere
+    fleet.cli_endpoints = everywhere
     reply = fleet.redis(number, "HSET hash field v")
     return [done.stderr for done in tries if done.returncode] + [reply] * reply.startswith("-")
 

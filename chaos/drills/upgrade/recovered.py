@@ -12,7 +12,7 @@ def require_release_opens_recovered_folder(folder: pathlib.Path, released: pathl
     with Stage(folder, redis=False) as stage:
         stage.start_all(*FLAGS, programs=released)
         stage.run("put", "kept", "value")
-        stage.endpoints = stage.nodes[1].client
+        stage.cli_endpoints = stage.nodes[1].client
         # The CLI would ask the leader, and a node answers a stale read from its own replica.
         stale = api.kv.GetRequest(key=b"kept", consistency=api.kv.READ_CONSISTENCY_STALE)
         processes.wait_until(lambda: stage.nodes[1].kv.Get(stale, timeout=20).HasField("row"),

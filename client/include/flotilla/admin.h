@@ -67,8 +67,8 @@ struct ScrubResult {
   bool all_equal = false;
 };
 
-// Every call finds the leader of the shard or the directory and follows leader changes. It reads
-// the current state and does only the missing steps. You can therefore retry a call that was
+// Every call finds the leader of the shard or the metadata shard and follows leader changes. It
+// reads the current state and does only the missing steps. You can therefore retry a call that was
 // interrupted at any point, and a call with nothing left to do succeeds at once.
 //
 // Calls block. Thread-safe, but two operations on one shard interfere with each other.
@@ -102,10 +102,9 @@ class FLOTILLA_EXPORT Admin {
   // UNAVAILABLE: another operation was changing the shard for the whole timeout.
 
   // Splits a shard in two and returns once the new shard has a leader. The new shard has the same
-  // members and gets its id from the directory. If `at` is already the first slot of another shard,
-  // nothing is left to do. Without `at`, retrying an interrupted call may split the remainder
-  // again.
-  // INVALID_ARGUMENT: the slot does not divide the shard.
+  // members and gets its id from the metadata shard. If `at` is already the first slot of another
+  // shard, nothing is left to do. Without `at`, retrying an interrupted call may split the
+  // remainder again. INVALID_ARGUMENT: the slot does not divide the shard.
   virtual StatusOr<SplitResult> SplitShard(uint64_t shard, SplitOptions options) = 0;
   StatusOr<SplitResult> SplitShard(uint64_t shard) { return SplitShard(shard, SplitOptions()); }
 
@@ -123,7 +122,7 @@ class FLOTILLA_EXPORT Admin {
   // NOT_FOUND: `to` does not answer. INVALID_ARGUMENT: `from` equals `to`.
   virtual Status MoveReplica(uint64_t shard, uint64_t from, uint64_t to) = 0;
 
-  // Returns once the duty is durable in the directory; the balancer then acts on it.
+  // Returns once the duty is durable in the metadata shard; the balancer then acts on it.
   // FAILED_PRECONDITION: the duty would drain the last serving node.
   virtual Status SetNodeDuty(uint64_t node, NodeDuty duty) = 0;
   // Like SetNodeDuty, but succeeds even if no other node could take this node's replicas.
@@ -146,9 +145,9 @@ class FLOTILLA_EXPORT Admin {
 
   // Previews every step that the balancer would take if these nodes had the given duties and all
   // else stayed the same. Empty `changes` preview the current plan. The call is read-only, and
-  // succeeds even if the plan has shortfalls. Right after the directory changes its leader, the
-  // call waits a few seconds for the new leader to collect reports.
-  // INVALID_ARGUMENT: a node is named twice.
+  // succeeds even if the plan has shortfalls. Right after the metadata shard changes its leader,
+  // the call waits a few seconds for the new leader to collect reports. INVALID_ARGUMENT: a node is
+  // named twice.
   virtual StatusOr<ClusterPlan> PlanChanges(const std::vector<NodeDutyChange>& changes) = 0;
 
   // Returns the settings that are in effect.

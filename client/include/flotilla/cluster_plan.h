@@ -26,21 +26,21 @@ struct NodeDutyChange {
 struct PlannedStep {
   std::string what;       // "move shard 3 from node 1 to node 4"
   std::string cause;      // "repair", "drain", "placement rule", "size", "load", ...
-  uint64_t shard_id = 0;  // 0: the directory itself
+  uint64_t shard_id = 0;  // 0: the metadata shard itself
   uint64_t bytes = 0;     // the shard's size if the step copies a replica, else 0
   std::string reason{};   // for a split, the figures behind its cause
 };
 
 // A change that a shard needs and the balancer cannot make.
 struct PlanShortfall {
-  uint64_t shard_id = 0;  // 0: the directory itself
+  uint64_t shard_id = 0;  // 0: the metadata shard itself
   // "no_quorum": too few voters are alive to commit a change.
   // "no_target": no node may take the replica. This includes a recently failed or cancelled step,
   // which the balancer retries only after some minutes.
   std::string obstacle;
 };
 
-// The number of replicas on a node, including the directory's.
+// The number of replicas on a node, including the metadata shard's.
 struct PlannedNode {
   uint64_t node_id = 0;
   uint64_t replicas = 0;
@@ -65,7 +65,7 @@ struct ClusterPlan {
   // continue, or if some shards are unsettled.
   bool complete = true;
   // Shards with a change in progress whose result the planner cannot predict: a split, a
-  // cancellation or a manual change. Shard 0 is the directory.
+  // cancellation or a manual change. Shard 0 is the metadata shard.
   std::vector<uint64_t> unsettled_shards;
   uint64_t steps_under_way = 0;  // running steps, which the plan treats as done
   // The balancer is off (--balance=false) and will begin none of these steps.

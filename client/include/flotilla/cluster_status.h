@@ -52,7 +52,7 @@ struct ReplicaStatus {
   uint64_t snapshot_views = 0;          // views that it keeps for snapshot reads
 };
 
-// A node as the directory lists it.
+// A node as the metadata shard lists it.
 struct ListedNode {
   uint64_t node_id = 0;
   std::string client_address;
@@ -60,7 +60,7 @@ struct ListedNode {
   std::string zone;     // empty: a zone of its own
   uint32_t weight = 0;  // capacity, relative to others'
   std::string duty;     // "serve", "drain" (to be emptied) or "leave" (to be emptied and forgotten)
-  // The time since the directory's leader last heard from the node. Only that leader sets it.
+  // The time since the metadata leader last heard from the node. Only that leader sets it.
   std::optional<double> silent_seconds;
   std::string host{};  // empty: a host of its own
 };
@@ -77,17 +77,17 @@ struct TransferProgress {
 // A step that the balancer is carrying out.
 struct StepUnderWay {
   std::string what;       // "move shard 3 from node 1 to node 4"
-  uint64_t shard_id = 0;  // 0: the directory itself
+  uint64_t shard_id = 0;  // 0: the metadata shard itself
   double seconds = 0;
   uint64_t operation_id = 0;  // 0: a leadership transfer, which leaves no record
   TransferProgress progress;
 };
 
-// A move, an addition or removal of a replica, or a split, as the directory records it.
+// A move, an addition or removal of a replica, or a split, as the metadata shard records it.
 struct ClusterOperation {
   uint64_t operation_id = 0;  // grows; never reused
   std::string what;           // "move shard 3 from node 1 to node 4"
-  uint64_t shard_id = 0;      // 0: the directory itself
+  uint64_t shard_id = 0;      // 0: the metadata shard itself
   std::string cause;
   std::string state;   // "running", "cancelling", "succeeded", "failed" or "cancelled"
   std::string reason;  // why it failed, a note on how it ended, or the figures behind a split
@@ -98,20 +98,20 @@ struct ClusterOperation {
   bool has_ended() const { return state != "running" && state != "cancelling"; }
 };
 
-// The directory of nodes and shards, as one node knows it.
+// The metadata of nodes and shards, as one node knows it.
 struct DirectoryStatus {
   uint64_t leader_node_id = 0;  // 0: none known
   uint64_t map_version = 0;
   uint32_t replicas_wanted = 0;  // per shard, given enough nodes
   std::vector<ListedNode> nodes;
-  // Whether the directory's leader answered. Only it knows the silent nodes and the running steps.
+  // Whether the metadata leader answered. Only it knows the silent nodes and the running steps.
   bool from_leader = false;
   std::vector<StepUnderWay> steps;
-  // The answering node's replica of the directory, if it has one.
+  // The answering node's replica of the metadata shard, if it has one.
   std::optional<ReplicaStatus> replica;
   // The number of slots whose shard the answering node does not know yet.
   uint32_t unknown_slots = 0;
-  uint32_t own_replicas_wanted = 3;  // of the directory itself, given enough nodes
+  uint32_t own_replicas_wanted = 3;  // of the metadata shard itself, given enough nodes
 };
 
 // A peer's host name that a node cannot resolve.
@@ -192,15 +192,15 @@ struct ShardStatus {
   double requests_per_second = 0;
 };
 
-// A node of the cluster, merged from the directory, its own answer and what the shards' leaders
-// say.
+// A node of the cluster, merged from the metadata shard, its own answer and what the shards'
+// leaders say.
 struct ClusterNode {
   uint64_t node_id = 0;
   std::string client_address;
   std::string peer_address;
   std::string zone;
   uint32_t weight = 0;
-  std::string duty;  // from the directory; empty if the node is not listed there
+  std::string duty;  // from the metadata shard; empty if the node is not listed there
   // "up", "down", "draining" or "leaving" (even when already empty), or "unreachable" (the node has
   // peers connected but does not answer this client). A node that has yet to join shows its phase.
   std::string state;
@@ -218,7 +218,7 @@ struct HealthProblem {
   // A stable identifier such as "node_down". docs/health.md lists them all.
   std::string kind;
   std::string text;              // a sentence
-  std::vector<uint64_t> shards;  // the affected shards; 0: the directory
+  std::vector<uint64_t> shards;  // the affected shards; 0: the metadata shard
   uint64_t node_id = 0;          // the affected node, if any
 
   friend bool operator==(const HealthProblem& a, const HealthProblem& b) {
@@ -231,8 +231,8 @@ struct ClusterHealth {
   // (some keys are not served).
   std::string state;
   std::vector<HealthProblem> problems;  // causes first, such as a node that is down
-  // How many more nodes may fail, in the worst case, while every shard and the directory keep a
-  // majority of their voters.
+  // How many more nodes may fail, in the worst case, while every shard and the metadata shard keep
+  // a majority of their voters.
   uint64_t failures_tolerated = 0;
   std::vector<StepUnderWay> steps;
   // Conditions that do not change the state, such as a disk that is nearly full.
@@ -253,11 +253,11 @@ struct ClusterStatus {
   // Whether shards() is complete, with every slot in exactly one shard.
   FLOTILLA_EXPORT bool knows_all_shards() const;
 
-  // The directory, as the best-informed node reports it.
+  // The metadata shard, as the best-informed node reports it.
   FLOTILLA_EXPORT DirectoryStatus directory() const;
-  // The directory's Raft group, as shard 0. Empty if no answering node has a replica of it.
+  // The metadata shard's Raft group, as shard 0. Empty if no answering node has a replica of it.
   FLOTILLA_EXPORT std::optional<ShardStatus> directory_shard() const;
-  // All nodes that the directory lists, and those that answer, by node id.
+  // All nodes that the metadata shard lists, and those that answer, by node id.
   FLOTILLA_EXPORT std::vector<ClusterNode> members() const;
   FLOTILLA_EXPORT ClusterHealth health() const;
   // The newest restore point that any answering node knows of, in Unix milliseconds. 0: none.

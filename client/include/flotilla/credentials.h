@@ -16,9 +16,10 @@ struct Credentials {
   // Reads the environment variables named below.
   FLOTILLA_EXPORT static Credentials FromEnvironment();
 
-  // Enables TLS. A folder made by `flotilla cert`, with ca.crt and optionally a user's certificate.
+  // Enables TLS. A directory made by `flotilla cert`, with ca.crt and optionally a user's
+  // certificate.
   std::string certs_folder{};  // FLOTILLA_CERTS
-  // These override the files in the folder. Each is the name of a PEM or DER file, or PEM text.
+  // These override the files in the directory. Each is the name of a PEM or DER file, or PEM text.
   // Setting ca_file also enables TLS.
   std::string ca_file{};    // FLOTILLA_CA_FILE
   std::string cert_file{};  // FLOTILLA_CERT_FILE

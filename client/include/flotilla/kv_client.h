@@ -220,7 +220,7 @@ class FLOTILLA_EXPORT KvClient : public CoordinationClient {
   virtual Future<StatusOr<RedisResult>> DoRedis(RedisCall call, RedisOptions options);
   virtual Future<Status> DoCloseSnapshot(KeyRange range, ScanOptions options);
 
-  std::shared_ptr<internal::RetryQueue> retry_queue_;  // of Transact
+  std::shared_ptr<internal::AttemptQueue> retry_queue_;  // of Transact
 };
 
 }  // namespace client_v1

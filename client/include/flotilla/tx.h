@@ -38,7 +38,7 @@ struct TxScanOptions {
 };
 
 namespace internal {
-class RetryQueue;
+class AttemptQueue;
 class TxAttempt;
 }  // namespace internal
 

@@ -4,20 +4,12 @@
 #include <iterator>
 
 #include "base/decimal.h"
+#include "base/relation.h"
 #include "client/shell/fake/fake_checks.h"
 
 namespace flotilla::client::fake {
 
 namespace {
-
-// Each value of Relation is a set of the three possible orders.
-template <typename T>
-bool Relates(const T& left, Relation relation, const T& right) {
-  const Relation order = left < right    ? Relation::kLess
-                         : left == right ? Relation::kEqual
-                                         : Relation::kGreater;
-  return (static_cast<uint8_t>(relation) & static_cast<uint8_t>(order)) != 0;
-}
 
 MutationResult ResultOf(uint64_t version) {
   return {.version = version, .not_found = version == 0};

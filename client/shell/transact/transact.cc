@@ -12,7 +12,7 @@
 #include <utility>
 
 #include "client/calls/timeouts.h"
-#include "client/shell/transact/retry_queue.h"
+#include "client/shell/transact/attempt_queue.h"
 #include "client/shell/transact/tx_attempt.h"
 #include "flotilla/kv_client.h"
 
@@ -21,7 +21,7 @@ inline namespace client_v1 {
 
 namespace {
 
-using TransactClock = internal::RetryQueue::Clock;
+using TransactClock = internal::AttemptQueue::Clock;
 
 // Pauses separate the callers of different clients, which share no queue. A pause is random, up to
 // a multiple of the time that the attempt took. That time grows with the queues at the locks, so
@@ -37,7 +37,7 @@ TransactClock::duration LongestPause(uint32_t conflicts, TransactClock::duration
 // Returns nullopt after a conflict. The attempt gives way to the calls in `queue`, unless it is
 // null.
 std::optional<Status> RunAttempt(internal::TxAttempt& attempt, const KvClient::TxFunction& function,
-                                 internal::RetryQueue* queue) {
+                                 internal::AttemptQueue* queue) {
   Status result;
   try {
     result = function(attempt.tx());
@@ -56,7 +56,7 @@ std::optional<Status> RunAttempt(internal::TxAttempt& attempt, const KvClient::T
 
 }  // namespace
 
-KvClient::KvClient() : retry_queue_(std::make_shared<internal::RetryQueue>()) {}
+KvClient::KvClient() : retry_queue_(std::make_shared<internal::AttemptQueue>()) {}
 
 Status KvClient::Transact(const TxFunction& function, const TransactOptions& options) {
   if (function == nullptr || options.timeout.count() <= 0) {
@@ -66,7 +66,7 @@ Status KvClient::Transact(const TxFunction& function, const TransactOptions& opt
   const TransactClock::time_point deadline =
       TransactClock::now() + client::AtMostAYear(options.timeout);
   uint32_t attempts = 0;
-  std::optional<internal::RetryQueue::Place> place;
+  std::optional<internal::AttemptQueue::Place> place;
   do {
     const TransactClock::time_point start = TransactClock::now();
     internal::TxAttempt attempt(*this, options);

@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "client/shell/transact/retry_queue.h"
+#include "client/shell/transact/attempt_queue.h"
 #include "client/shell/transact/tx_reads.h"
 #include "flotilla/kv_client.h"
 #include "flotilla/tx.h"

@@ -2,11 +2,10 @@ flotilla_test(chaos_programs
   SOURCES
     answer_writer_test.cc
     chaos_calls_test.cc
-    recorded_writer_test.cc
+    machine_halts_test.cc
     scan_check_test.cc
     write_record_test.cc
   DEPS
     flotilla::chaos_calls
-    flotilla::chaos_history
     flotilla::chaos_reshard
     flotilla::testing)

@@ -17,7 +17,7 @@ class WriteRecordTest : public ::testing::Test {
     return acknowledged;
   }
   WriteVerdict Verdict() {
-    bench::CallWindow window(10);
+    CallWindow window(10);
     WriteVerdict verdict;
     record_.Verify(store_, window, verdict);
     EXPECT_TRUE(window.failure().ok()) << window.failure();
@@ -88,10 +88,19 @@ TEST_F(WriteRecordTest, WhatWasRefusedDidNotHappen) {
   EXPECT_EQ(verdict.repeated, 1U);
 }
 
+TEST_F(WriteRecordTest, ARefusedPutMustBeAbsent) {
+  for (int i = 0; i < 2; ++i) {
+    FailNextWrite(Outcome::kNotApplied);
+    EXPECT_EQ(Write(1), 0);
+  }
+  ASSERT_TRUE(store_.Put("a/0", "written as 0").ok());
+  EXPECT_EQ(Verdict().repeated, 1U);
+}
+
 TEST_F(WriteRecordTest, WhatCannotBeReadIsNoVerdict) {
   Write(1);
   FailNextWrite(Outcome::kNotApplied);
-  bench::CallWindow window(10);
+  CallWindow window(10);
   WriteVerdict verdict;
   record_.Verify(store_, window, verdict);
   EXPECT_FALSE(window.failure().ok());

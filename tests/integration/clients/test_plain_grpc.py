@@ -11,6 +11,7 @@ import pytest
 from chaos.clusters.grpc_cluster import GrpcCluster, shard_of
 from chaos.clusters.node import Node
 from chaos.clusters.python_api import SOURCE, api, error_of
+from elections import STABLE_LEADERS, kv
 from shell import Shell
 
 
@@ -69,24 +70,27 @@ def test_a_session_is_opened_by_key_on_any_node(shared_cluster: GrpcCluster, she
     for number in range(12):
         key = b"{order/%d}total" % number
         opener, writer = (shared_cluster.nodes[(number + step) % 3] for step in (0, 1))
-        token = opener.kv.OpenSession(api.kv.OpenSessionRequest(key=key), timeout=10).session_token
+        token = kv(opener).OpenSession(api.kv.OpenSessionRequest(key=key), timeout=10).session_token
         for node in (writer, opener):
-            assert node.kv.Increment(increment(token, key, 1), timeout=10).value == 1
+            assert kv(node).Increment(increment(token, key, 1), timeout=10).value == 1
 
 
 def test_a_misused_session_is_explained(shared_node: Node) -> None:
-    kv = shared_node.kv
-    assert "set `key`" in refusal_of(kv.OpenSession, api.kv.OpenSessionRequest()).message
+    stub = kv(shared_node)
+    assert "set `key`" in refusal_of(stub.OpenSession, api.kv.OpenSessionRequest()).message
     assert shard_of(b"a") != shard_of(b"b")
-    token = kv.OpenSession(api.kv.OpenSessionRequest(key=b"a"), timeout=10).session_token
-    error = refusal_of(kv.Increment, increment(token, b"b", 1))
+    token = stub.OpenSession(api.kv.OpenSessionRequest(key=b"a"), timeout=10).session_token
+    error = refusal_of(stub.Increment, increment(token, b"b", 1))
     assert error.reason == api.error.REASON_SESSION_UNKNOWN
     assert error.outcome == api.error.OUTCOME_NOT_APPLIED
     assert "belongs to another shard" in error.message
 
 
 def test_a_range_is_deleted_page_by_page_through_any_node_across_a_split(
-        cluster: GrpcCluster, program: pathlib.Path, tmp_path: pathlib.Path) -> None:
+        make_cluster: Callable[..., GrpcCluster], program: pathlib.Path,
+        tmp_path: pathlib.Path) -> None:
+    # No session spans shards, so a repeated page could not report what it had deleted.
+    cluster = make_cluster(flags=STABLE_LEADERS).start()
     shell = Shell(program, cluster.nodes[0], tmp_path)
     keys = ["log", *(f"log/{number:03}" for number in range(300)), "log0"]
     (tmp_path / "rows.csv").write_text("key,value\n" + "".join(f"{key},v\n" for key in keys))
@@ -113,22 +117,22 @@ def test_a_range_deletion_without_a_majority_fails_in_time(cluster: GrpcCluster)
 
 
 def test_a_lock_is_renewed_and_released_by_its_holder(shared_node: Node, shell: Shell) -> None:
-    kv = shared_node.kv
-    kv.Put(api.kv.PutRequest(key=b"lock", value=b"ada", ttl_ms=60_000), timeout=10)
-    before = kv.Get(api.kv.GetRequest(key=b"lock"), timeout=10).row
-    renewed = kv.Expire(api.kv.ExpireRequest(key=b"lock", ttl_ms=3_600_000), timeout=10)
-    after = kv.Get(api.kv.GetRequest(key=b"lock"), timeout=10).row
+    stub = kv(shared_node)
+    stub.Put(api.kv.PutRequest(key=b"lock", value=b"ada", ttl_ms=60_000), timeout=10)
+    before = stub.Get(api.kv.GetRequest(key=b"lock"), timeout=10).row
+    renewed = stub.Expire(api.kv.ExpireRequest(key=b"lock", ttl_ms=3_600_000), timeout=10)
+    after = stub.Get(api.kv.GetRequest(key=b"lock"), timeout=10).row
     assert (renewed.found, renewed.version, after.value) == (True, after.version, b"ada")
     assert after.expire_time_ms > before.expire_time_ms + 3_000_000
 
     def release(holder: bytes) -> Any:
         request = api.kv.CompareAndDeleteRequest(condition={"key": b"lock", "value": holder})
-        return kv.CompareAndDelete(request, timeout=10)
+        return stub.CompareAndDelete(request, timeout=10)
 
     refused = release(b"grace")
     assert (refused.succeeded, refused.current_value) == (False, b"ada")
     assert release(b"ada").succeeded
-    assert not kv.Expire(api.kv.ExpireRequest(key=b"lock", ttl_ms=1), timeout=10).found
+    assert not stub.Expire(api.kv.ExpireRequest(key=b"lock", ttl_ms=1), timeout=10).found
 
 
 @pytest.mark.parametrize("compare, cause", [

@@ -13,6 +13,7 @@ import web
 from chaos.clusters.grpc_cluster import retry
 from chaos.clusters.node import Node
 from chaos.clusters.python_api import api, error_of
+from elections import kv, leases
 
 # The kind, the key and the value.
 Event = tuple[str, bytes, bytes]
@@ -94,11 +95,10 @@ class Caller:
 
     def _kv(self, method: str, **fields: Any) -> Any:
         request = getattr(api.kv, f"{method}Request")(**fields)
-        return getattr(self.node.kv, method)(request, timeout=20, metadata=self._user)
+        return getattr(kv(self.node), method)(request, timeout=20, metadata=self._user)
 
     def _lease(self, method: str, request: Any) -> Any:
-        stub = api.lease_service.LeaseServiceStub(self.node.channel)
-        return getattr(stub, method)(request, timeout=20, metadata=self._user)
+        return getattr(leases(self.node), method)(request, timeout=20, metadata=self._user)
 
     def put(self, key: bytes, value: bytes = b"v", **fields: Any) -> None:
         self._kv("Put", key=key, value=value, **fields)
@@ -109,7 +109,9 @@ class Caller:
         return response.row if response.HasField("row") else None
 
     def increment(self, key: bytes) -> None:
-        self._kv("Increment", key=key, delta=1)
+        """Has no session, because it runs during splits, where a new session may be refused."""
+        request = api.kv.IncrementRequest(key=key, delta=1)
+        self.node.kv.Increment(request, timeout=20, metadata=self._user)
 
     def batch(self, operations: Iterable[dict[str, Any]]) -> None:
         self._kv("Batch", operations=list(operations))

@@ -11,9 +11,10 @@ from chaos.clusters.grpc_cluster import ONE_SHARD, GrpcCluster, shard_of
 from chaos.clusters.node import Node
 from chaos.clusters.processes import wait_until
 from chaos.clusters.python_api import api
+from elections import STABLE_LEADERS
 from plain_calls import Caller, Feed, gauge, login, prefix, refusal
 from resp import Wire, add_redis_ports
-from test_released_data import FLAGS, LOGIN, RECORDINGS, Store, unpack
+from releases.test_released_data import FLAGS, LOGIN, RECORDINGS, Store, unpack
 
 MakeCluster = Callable[..., GrpcCluster]
 DENIED = ("PERMISSION_DENIED", "PERMISSION_DENIED")
@@ -26,7 +27,7 @@ COMPACTED = ("OUT_OF_RANGE", "COMPACTED")
 def callers(program: pathlib.Path,
             tmp_path_factory: pytest.TempPathFactory) -> Iterator[list[Caller]]:
     """One on each of three nodes."""
-    cluster = GrpcCluster(program, tmp_path_factory.mktemp("three"))
+    cluster = GrpcCluster(program, tmp_path_factory.mktemp("three"), flags=STABLE_LEADERS)
     add_redis_ports(cluster)
     try:
         yield [Caller(node) for node in cluster.start().nodes]

@@ -13,6 +13,7 @@ import web
 from chaos.clusters.grpc_cluster import NO_BALANCER, GrpcCluster
 from chaos.clusters.node import Node
 from chaos.clusters.processes import wait_until
+from elections import STABLE_LEADERS
 from plain_calls import Caller, login, prefix, refusal
 from shell import Shell
 
@@ -22,7 +23,7 @@ AS_ADA = f"FLOTILLA_USER=ada FLOTILLA_PASSWORD={shlex.quote(web.ADA_PASSWORD)} f
 @pytest.fixture(scope="module")
 def nodes(program: pathlib.Path, tmp_path_factory: pytest.TempPathFactory) -> Iterator[list[Node]]:
     cluster = GrpcCluster(program, tmp_path_factory.mktemp("admin"), 3,
-                          ["--shards=3", "--watch.max-count=4"])
+                          ["--shards=3", "--watch.max-count=4", *STABLE_LEADERS])
     try:
         web.add_users(cluster.start().nodes[0])
         yield cluster.nodes

@@ -10,9 +10,10 @@ from chaos.clusters.grpc_cluster import ONE_SHARD, GrpcCluster, retry
 from chaos.clusters.node import Node
 from chaos.clusters.processes import wait_until
 from chaos.clusters.python_api import api
+from elections import STABLE_LEADERS
 from plain_calls import Caller, Feed, counting, prefix, refusal
-from test_disks import is_refused, take_all_space
-from test_start import as_root, small_disk
+from process.test_disks import is_refused, take_all_space
+from process.test_start import as_root, small_disk
 
 MakeCluster = Callable[..., GrpcCluster]
 COMPACTED = ("OUT_OF_RANGE", "COMPACTED")
@@ -57,7 +58,7 @@ class Bystander:
 def test_nothing_is_missed_or_lost_through_a_split_a_move_and_crashes(
         one_shard: GrpcCluster, add_node: Callable[..., Node]) -> None:
     cluster = one_shard
-    leader, (watched, other) = cluster.leader(), cluster.followers()
+    leader, watched, other = cluster.leader_first()
     bystander = Bystander(watched)
     first_cursor = bystander.feed.cursor
     newcomer = add_node(4, cluster.nodes, ["--initial-nodes=3", *ONE_SHARD]).start()
@@ -92,8 +93,8 @@ def test_nothing_is_missed_or_lost_through_a_split_a_move_and_crashes(
 
 def test_a_graceful_stop_sends_watchers_and_lock_waiters_elsewhere(
         make_cluster: MakeCluster) -> None:
-    cluster = make_cluster(3, [*ONE_SHARD, "--stop-timeout=50s"]).start()
-    leader, other = Caller(cluster.leader()), Caller(cluster.followers()[0])
+    cluster = make_cluster(3, [*ONE_SHARD, *STABLE_LEADERS, "--stop-timeout=50s"]).start()
+    leader, other, _ = map(Caller, cluster.leader_first())
     feed = leader.watch(key=b"k")
     holder, waiter = leader.grant(b"k"), leader.grant(b"k")
     token = leader.lock(holder, b"k")

@@ -10,6 +10,7 @@ import urllib.request
 from typing import Any
 
 from chaos.clusters.addresses import free_ports
+from chaos.clusters.environment import for_downloads
 from chaos.clusters.processes import wait_until
 
 
@@ -20,7 +21,8 @@ def program(name: str) -> pathlib.Path:
     if not path.exists():
         path.parent.mkdir(parents=True, exist_ok=True)
         with tempfile.TemporaryDirectory(dir=path.parent) as scratch:
-            subprocess.run(["apt-get", "-qq", "download", "prometheus"], cwd=scratch, check=True)
+            subprocess.run(["apt-get", "-qq", "download", "prometheus"], cwd=scratch, check=True,
+                           env=for_downloads())
             package, = pathlib.Path(scratch).glob("*.deb")
             subprocess.run(["dpkg-deb", "--extract", package, scratch], check=True)
             for each in ("prometheus", "promtool"):

@@ -13,7 +13,7 @@ from chaos.clusters.grpc_cluster import ONE_SHARD, GrpcCluster
 from chaos.clusters.node import Node
 from chaos.clusters.processes import wait_until
 from shell import Shell
-from test_start import as_root, small_disk
+from process.test_start import as_root, small_disk
 from web import call
 
 MakeCluster = Callable[..., GrpcCluster]

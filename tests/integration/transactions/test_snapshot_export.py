@@ -28,7 +28,7 @@ def test_hashes_outlast_changes_splits_and_a_crash(program: pathlib.Path,
                                                    make_cluster: MakeCluster) -> None:
     cluster = make_cluster(3, ["--shards=2", *NO_BALANCER]).start()
     cluster.wait_until_operable()
-    leader, (caller, other) = cluster.leader(), map(Caller, cluster.followers())
+    leader, caller, other = map(Caller, cluster.leader_first())
     write(caller, *(f"hset {key} {n} {'v' * 100_000}" for key in "az" for n in range(10)))
     caller.batch(*(put(b"k%d" % n) for n in range(1500)))
     write(caller, *(f"hset y{n} b old a old" for n in range(20)), "expire y0 3600")
@@ -43,7 +43,7 @@ def test_hashes_outlast_changes_splits_and_a_crash(program: pathlib.Path,
         wait_until(lambda: caller.values(b"y0") == [None], "the hash has expired")
         for shard in 1, 2:
             web.tool(caller.node, "shard", "split", shard)
-        leader.kill()
+        leader.node.kill()
         rest = running.communicate(timeout=60)[0]
     assert running.returncode == 0 and (begun + rest).splitlines() == before.splitlines()
     wait_until_nothing_is_left([caller, other])

@@ -32,7 +32,7 @@ def await_transfers(amounts: list[int]) -> None:
 def test_a_snapshot_and_the_total_outlast_a_split_and_crashes(make_cluster: MakeCluster) -> None:
     cluster = make_cluster(3, ["--shards=2", *NO_BALANCER]).start()
     cluster.wait_until_operable()
-    leader, (reader, other) = Caller(cluster.leader()), map(Caller, cluster.followers())
+    leader, reader, other = map(Caller, cluster.leader_first())
     reader.open_accounts()
     pages = reader.pages(**PAGES)
     seen = [next(pages)]

@@ -10,9 +10,9 @@ from chaos.clusters.grpc_cluster import NO_BALANCER, GrpcCluster
 from chaos.clusters.node import Node, events_in
 from chaos.clusters.processes import wait_until
 from chaos.clusters.python_api import api
-from test_disks import is_refused, take_all_space
-from test_released_data import FLAGS, LOGIN, RECORDINGS, Store, unpack
-from test_start import as_root, small_disk
+from process.test_disks import is_refused, take_all_space
+from releases.test_released_data import FLAGS, LOGIN, RECORDINGS, Store, unpack
+from process.test_start import as_root, small_disk
 from txn_calls import (Caller, add, counted, prefix, put, reason_of, redis, refusal, rows_of,
                        wait_until_nothing_is_left)
 

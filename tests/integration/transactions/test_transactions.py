@@ -9,6 +9,7 @@ import pytest
 from chaos.clusters.grpc_cluster import GrpcCluster, open_session, shard_of
 from chaos.clusters.processes import wait_until
 from chaos.clusters.python_api import api
+from elections import leases
 from resp import Wire, add_redis_ports
 from txn_calls import (ACCOUNTS, BALANCE, Caller, add, counted, prefix, put, reason_of, refusal,
                        rows_of, transfers, wait_until_nothing_is_left)
@@ -18,14 +19,14 @@ LOW, MIDDLE, HIGH = b"{b}", b"{c}", b"{a}"
 assert shard_of(LOW) < shard_of(MIDDLE) < shard_of(HIGH)
 
 
-@pytest.fixture(scope="module")
-def callers(program: pathlib.Path,
+@pytest.fixture(scope="module", params=[3, 1])
+def callers(program: pathlib.Path, request: pytest.FixtureRequest,
             tmp_path_factory: pytest.TempPathFactory) -> Iterator[list[Caller]]:
-    """One on each of three nodes."""
-    cluster = GrpcCluster(program, tmp_path_factory.mktemp("three"))
+    """One on each of three nodes, or three on a single node, where they use no sessions."""
+    cluster = GrpcCluster(program, tmp_path_factory.mktemp("nodes"), request.param)
     add_redis_ports(cluster)
     try:
-        yield [Caller(node) for node in cluster.start().nodes]
+        yield [Caller(node) for node in cluster.start().nodes] * (3 // request.param)
     finally:
         cluster.stop()
 
@@ -160,12 +161,12 @@ def test_ttls_are_set_kept_and_judged(caller: Caller) -> None:
 
 def test_a_lock_fences_the_keys_of_other_slots(caller: Caller) -> None:
     low, lock, high = keys_named(b"fenced")
-    leases = api.lease_service.LeaseServiceStub(caller.node.channel)
-    lease = leases.Grant(api.kv.GrantLeaseRequest(key=lock, ttl_ms=60_000), timeout=20).lease_id
-    token = leases.Lock(api.kv.LockRequest(lease_id=lease, key=lock), timeout=20).fencing_token
+    stub = leases(caller.node)
+    lease = stub.Grant(api.kv.GrantLeaseRequest(key=lock, ttl_ms=60_000), timeout=20).lease_id
+    token = stub.Lock(api.kv.LockRequest(lease_id=lease, key=lock), timeout=20).fencing_token
     fence = [{"key": lock, "created_version": token}]
     assert caller.txn(fence, add(low), add(high)).succeeded
-    assert leases.Revoke(api.kv.RevokeLeaseRequest(lease_id=lease), timeout=20).deleted == 1
+    assert stub.Revoke(api.kv.RevokeLeaseRequest(lease_id=lease), timeout=20).deleted == 1
     assert not caller.txn(fence, add(low), add(high)).succeeded
     assert caller.values(low, high) == [b"1", b"1"]
 

@@ -12,6 +12,7 @@ import pytest
 from chaos.clusters.node import Node
 from chaos.clusters.processes import wait_until
 from chaos.clusters.python_api import api, error_of
+from elections import kv, until_answered, write_once
 
 Login = list[tuple[str, str]]
 Fields = dict[str, Any]
@@ -66,7 +67,7 @@ class Caller:
 
     def call(self, method: str, **fields: Any) -> Any:
         request = getattr(api.kv, f"{method}Request")(**fields)
-        return getattr(self.node.kv, method)(request, timeout=20, metadata=self._user)
+        return getattr(kv(self.node), method)(request, timeout=20, metadata=self._user)
 
     def batch(self, *operations: Fields, **fields: Any) -> Any:
         return self.call("Batch", operations=operations, **fields)
@@ -91,9 +92,16 @@ class Caller:
 
     def ask(self, **operation: Any) -> Any:
         """Returns the result of one operation of a Pipeline."""
-        request = api.kv.PipelineRequest(operations=[operation])
-        response, = self.node.kv.Pipeline(iter([request]), timeout=20, metadata=self._user)
-        return response.results[0]
+        (kind, request), = api.kv.PipelineOperation(**operation).ListFields()
+
+        def send(attempt: Any, **options: Any) -> Any:
+            message = api.kv.PipelineRequest(operations=[{kind.name: attempt}])
+            response, = self.node.kv.Pipeline(iter([message]), **options)
+            return response.results[0]
+
+        if kind.name in ("batch", "txn", "redis_write"):
+            return write_once(self.node, send, request, timeout=20, metadata=self._user)
+        return until_answered(send, request, timeout=20, metadata=self._user)
 
     def page(self, **request: Any) -> Any:
         result = self.ask(snapshot_scan=request)
@@ -135,8 +143,9 @@ def transfers(callers: Iterable[Caller]) -> Iterator[list[int]]:
     def transfer(caller: Caller, dice: random.Random) -> None:
         while not ending.is_set():
             (source, target), amount = dice.sample(ACCOUNTS, 2), dice.randint(1, 9)
+            request = api.kv.BatchRequest(operations=[add(source, -amount), add(target, amount)])
             try:
-                caller.batch(add(source, -amount), add(target, amount))
+                caller.node.kv.Batch(request, timeout=20)
                 amounts.append(amount)
             except grpc.RpcError:
                 ending.wait(0.02)

@@ -6,7 +6,7 @@
 #include "base/random.h"
 #include "kv/cluster_version.h"
 #include "node/peer/address_codec.h"
-#include "node/state/data_folder.h"
+#include "node/state/data_dir.h"
 #include <gtest/gtest.h>
 
 namespace flotilla::node {
@@ -39,9 +39,9 @@ sharding::NodeRecord SomeNode() {
           .weight = 2};
 }
 
-DirectoryReport ReportToTheDirectory() {
+MetadataReport ReportToTheMetadata() {
   ShardReport shard;
-  shard.claim.descriptor = {.shard = ShardId(3), .arc = {}, .version = 4};
+  shard.claim.descriptor = {.shard = ShardId(3), .slot_range = {}, .version = 4};
   shard.claim.leader = {.term = Term(5), .node = NodeId(7)};
   shard.caught_up = {NodeId(8)};
   shard.learners = {
@@ -49,33 +49,33 @@ DirectoryReport ReportToTheDirectory() {
   return {.self = SomeNode(), .map_version = 12, .shards = {shard}};
 }
 
-DirectoryReport ReportWithLoad() {
-  DirectoryReport report = ReportToTheDirectory();
+MetadataReport ReportWithLoad() {
+  MetadataReport report = ReportToTheMetadata();
   report.shards.push_back(report.shards[0]);
   report.shards[1].claim.counters = {.bytes = 9, .load = 40, .report = 2};
   report.shards[1].load_sample = {.picked = 9, .slots = {{sharding::Slot{4}, 5}}};
   return report;
 }
 
-DirectoryReport ReportOfLowDisk() {
-  DirectoryReport report = ReportToTheDirectory();
+MetadataReport ReportOfLowDisk() {
+  MetadataReport report = ReportToTheMetadata();
   report.disk_low = true;
   return report;
 }
 
-DirectoryReport ReportWithAlarm(bool disk_low) {
-  DirectoryReport report = ReportWithLoad();
+MetadataReport ReportWithAlarm(bool disk_low) {
+  MetadataReport report = ReportWithLoad();
   report.nodes_digest = NodesDigest({{report.self.node, report.self}});
   report.disk_low = disk_low;
   report.shards[1].divergent = true;
   return report;
 }
 
-DirectoryUpdate WordFromTheDirectory() {
+MetadataUpdate WordFromTheMetadata() {
   sharding::ShardMap map;
-  EXPECT_TRUE(map.Merge({{ReportToTheDirectory().shards[0].claim}}).ok());
+  EXPECT_TRUE(map.Merge({{ReportToTheMetadata().shards[0].claim}}).ok());
   return {.leader = NodeId(2),
-          .news = DirectoryUpdate::News{.shards = map.Since(0), .nodes = {SomeNode()}}};
+          .news = MetadataUpdate::News{.shards = map.Since(0), .nodes = {SomeNode()}}};
 }
 
 std::string EveryKind() {
@@ -108,8 +108,8 @@ std::string EveryKind() {
   writer.Add(SnapshotOffer{.transfer = 5, .manifest = "m", .group = ShardId(3)}, kNow);
   writer.Add(SnapshotData{.transfer = 5, .group = ShardId(3), .offset = 10, .data = "bytes"}, kNow);
   writer.Add(SnapshotAnswer{.transfer = 5, .group = ShardId(3), .next_offset = 15}, kNow);
-  writer.Add(ReportToTheDirectory(), kNow);
-  writer.Add(WordFromTheDirectory(), kNow);
+  writer.Add(ReportToTheMetadata(), kNow);
+  writer.Add(WordFromTheMetadata(), kNow);
   writer.Add(ReportWithLoad(), kNow);
   writer.Add(ReportOfLowDisk(), kNow);
   writer.Add(ReportWithAlarm(false), kNow);
@@ -135,12 +135,12 @@ TEST(Envelope, EveryKindOfItemComesBack) {
   EXPECT_EQ(View(write.request.command), "command");
   EXPECT_EQ(std::get<WriteAnswer>(items[5]).reply.result.version, 8u);
   EXPECT_EQ(std::get<SnapshotData>(items[8]).data, "bytes");
-  EXPECT_EQ(std::get<DirectoryReport>(items[10]), ReportToTheDirectory());
-  EXPECT_EQ(std::get<DirectoryUpdate>(items[11]), WordFromTheDirectory());
-  EXPECT_EQ(std::get<DirectoryReport>(items[12]), ReportWithLoad());
-  EXPECT_EQ(std::get<DirectoryReport>(items[13]), ReportOfLowDisk());
-  EXPECT_EQ(std::get<DirectoryReport>(items[14]), ReportWithAlarm(false));
-  EXPECT_EQ(std::get<DirectoryReport>(items[15]), ReportWithAlarm(true));
+  EXPECT_EQ(std::get<MetadataReport>(items[10]), ReportToTheMetadata());
+  EXPECT_EQ(std::get<MetadataUpdate>(items[11]), WordFromTheMetadata());
+  EXPECT_EQ(std::get<MetadataReport>(items[12]), ReportWithLoad());
+  EXPECT_EQ(std::get<MetadataReport>(items[13]), ReportOfLowDisk());
+  EXPECT_EQ(std::get<MetadataReport>(items[14]), ReportWithAlarm(false));
+  EXPECT_EQ(std::get<MetadataReport>(items[15]), ReportWithAlarm(true));
 }
 
 TEST(Envelope, ADeadlineTravelsAsTheTimeThatIsLeft) {
@@ -195,24 +195,34 @@ TEST(Hello, ComesBackWhole) {
   hello.initial_nodes = 3;
   hello.plan.shards = 1;
   hello.join = {"a:1", "b:1"};
-  hello.founders = {hello.self};
+  hello.initial_members = {hello.self};
   const absl::StatusOr<Hello> read = DecodeHello(EncodeHello(hello));
   ASSERT_TRUE(read.ok()) << read.status();
   EXPECT_EQ(read->self, hello.self);
   EXPECT_EQ(read->cluster, hello.cluster);
   EXPECT_EQ(read->join, hello.join);
-  EXPECT_EQ(read->founders, hello.founders);
+  EXPECT_EQ(read->initial_members, hello.initial_members);
 }
 
+// A hello has no checksum, so a changed byte may make another one. Fuzz.PeerHello covers those.
 TEST(Hello, RandomBytesAreRefused) {
   Random random(1);
+  const std::string whole = EncodeHello(Hello());
   for (int i = 0; i < 2000; ++i) {
-    std::string bytes = EncodeHello(Hello());
-    for (int flips = 0; flips < 3; ++flips) {
-      bytes[random.Below(bytes.size())] = static_cast<char>(random.Below(256));
-    }
-    (void)DecodeHello(bytes);
+    std::string noise(random.Between(1, 100), '\0');
+    for (char& byte : noise) byte = static_cast<char>(random.Next());
+    EXPECT_FALSE(DecodeHello(noise).ok());
+    EXPECT_TRUE(absl::IsDataLoss(DecodeHello(whole.substr(0, 3) + noise).status()));
+    EXPECT_TRUE(absl::IsDataLoss(DecodeHello(whole + noise).status()));
   }
+}
+
+TEST(Hello, AListLongerThanAnyClusterIsRefused) {
+  Hello hello;
+  hello.others.resize(kMaxListedNodes);
+  EXPECT_TRUE(DecodeHello(EncodeHello(hello)).ok());
+  hello.others.emplace_back();
+  EXPECT_TRUE(absl::IsDataLoss(DecodeHello(EncodeHello(hello)).status()));
 }
 
 }  // namespace

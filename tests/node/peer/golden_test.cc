@@ -4,7 +4,8 @@
 
 #include "node/peer/address_codec.h"
 #include "node/peer/envelope.h"
-#include "node/state/data_folder.h"
+#include "node/state/data_dir.h"
+#include "node/state/saved_views.h"
 #include "tests/support/golden_file.h"
 #include <gtest/gtest.h>
 
@@ -22,14 +23,29 @@ TEST(GoldenFormats, Identity) {
   const Identity identity{.node = NodeId(2),
                           .incarnation = Incarnation(0x1002),
                           .cluster = ClusterId(0xc1),
-                          .founders = {GoldenAddress(1), GoldenAddress(2)},
+                          .initial_members = {GoldenAddress(1), GoldenAddress(2)},
                           .plan = {.shards = 3}};
   EXPECT_EQ(tests::ToHex(EncodeIdentity(identity)),
             tests::ToHex(tests::ReadGoldenFile("node_identity.hex")));
   const auto read = DecodeIdentity(tests::ReadGoldenFile("node_identity.hex"));
   ASSERT_TRUE(read.ok()) << read.status();
-  EXPECT_EQ(read->founders, identity.founders);
+  EXPECT_EQ(read->initial_members, identity.initial_members);
   EXPECT_EQ(read->cluster, identity.cluster);
+}
+
+TEST(GoldenFormats, ViewFile) {
+  const std::string golden = tests::ReadGoldenFile("transactions/node_view_file.hex");
+  const absl::StatusOr<ViewFile> read = DecodeViewFile(golden);
+  ASSERT_TRUE(read.ok()) << read.status();
+  EXPECT_EQ(read->engine_note, "note");
+  EXPECT_EQ(read->pinned_as.views, (std::vector<uint64_t>{8, 9}));
+  EXPECT_EQ(tests::ToHex(EncodeViewFile(*read)), tests::ToHex(golden));
+  for (size_t i = 0; i < golden.size(); ++i) {
+    std::string flipped = golden;
+    flipped[i] ^= 1;
+    EXPECT_FALSE(DecodeViewFile(flipped).ok()) << i;
+    EXPECT_FALSE(DecodeViewFile(golden.substr(0, i)).ok()) << i;
+  }
 }
 
 TEST(GoldenFormats, Hello) {
@@ -39,7 +55,7 @@ TEST(GoldenFormats, Hello) {
   hello.initial_nodes = 2;
   hello.plan.shards = 3;
   hello.join = {"n1:6171", "n2:6171"};
-  hello.founders = {GoldenAddress(1), GoldenAddress(2)};
+  hello.initial_members = {GoldenAddress(1), GoldenAddress(2)};
   hello.others = {"n9:6171"};
   EXPECT_EQ(tests::ToHex(EncodeHello(hello)),
             tests::ToHex(tests::ReadGoldenFile("node_hello.hex")));
@@ -130,21 +146,21 @@ TEST(GoldenFormats, RequestsToPrepareASplit) {
 }
 
 // Whoever has no samples of load to tell of sends what was always sent.
-TEST(GoldenFormats, ReportsToTheDirectory) {
+TEST(GoldenFormats, ReportsToTheMetadata) {
   ShardReport shard;
-  shard.claim.descriptor = {.shard = ShardId(7), .arc = {}, .version = 2};
+  shard.claim.descriptor = {.shard = ShardId(7), .slot_range = {}, .version = 2};
   shard.claim.configuration = {.index = LogIndex(4), .replicas = {{NodeId(2), ReplicaId(2)}}};
   shard.claim.leader = {.term = Term(5), .node = NodeId(2)};
   shard.claim.counters = {.bytes = 1000, .load = 300, .report = 6};
   shard.caught_up = {NodeId(3)};
   shard.learners = {
       {.node = NodeId(3), .bytes_done = 300, .bytes_total = 4000, .entries_behind = 5}};
-  DirectoryReport report{.self = {.node = NodeId(2),
-                                  .incarnation = Incarnation(0x1002),
-                                  .peer_address = "n2:6171",
-                                  .client_address = "n2:6170"},
-                         .map_version = 12,
-                         .shards = {shard, shard}};
+  MetadataReport report{.self = {.node = NodeId(2),
+                                 .incarnation = Incarnation(0x1002),
+                                 .peer_address = "n2:6171",
+                                 .client_address = "n2:6170"},
+                        .map_version = 12,
+                        .shards = {shard, shard}};
   EnvelopeWriter writer;
   writer.Add(report, kGoldenTime);
   report.shards[1].load_sample = {.picked = 32,
@@ -159,16 +175,16 @@ TEST(GoldenFormats, ReportsToTheDirectory) {
                    [&](PeerItem item) { items.push_back(std::move(item)); });
   ASSERT_TRUE(read.ok()) << read;
   ASSERT_EQ(items.size(), 2u);
-  EXPECT_EQ(std::get<DirectoryReport>(items[1]), report);
+  EXPECT_EQ(std::get<MetadataReport>(items[1]), report);
   report.shards[1].load_sample = {};
-  EXPECT_EQ(std::get<DirectoryReport>(items[0]), report);
+  EXPECT_EQ(std::get<MetadataReport>(items[0]), report);
 }
 
 TEST(GoldenFormats, ReportsOfABadDisk) {
   const DiskReport to_peer{.sync_time = std::chrono::milliseconds(200), .stalled = true};
-  const DirectoryReport report{.self = {.node = NodeId(2), .incarnation = Incarnation(9)},
-                               .nodes_digest = 5,
-                               .disk = DiskCondition::kHung};
+  const MetadataReport report{.self = {.node = NodeId(2), .incarnation = Incarnation(9)},
+                              .nodes_digest = 5,
+                              .disk = DiskCondition::kHung};
   EnvelopeWriter writer;
   writer.Add(to_peer, kGoldenTime);
   writer.Add(report, kGoldenTime);
@@ -179,13 +195,13 @@ TEST(GoldenFormats, ReportsOfABadDisk) {
                 items.push_back(std::move(item));
               }).ok());
   EXPECT_EQ(std::get<DiskReport>(items.at(0)), to_peer);
-  EXPECT_EQ(std::get<DirectoryReport>(items.at(1)), report);
+  EXPECT_EQ(std::get<MetadataReport>(items.at(1)), report);
 }
 
 TEST(GoldenFormats, AReportWithAnAlarm) {
   ShardReport shard;
-  shard.claim.descriptor = {.shard = ShardId(7), .arc = {}, .version = 2};
-  DirectoryReport report{.self = {.node = NodeId(2)}, .shards = {shard, shard}, .disk_low = true};
+  shard.claim.descriptor = {.shard = ShardId(7), .slot_range = {}, .version = 2};
+  MetadataReport report{.self = {.node = NodeId(2)}, .shards = {shard, shard}, .disk_low = true};
   report.shards[1].divergent = true;
   report.nodes_digest = 0x2'0000'0005;
   EnvelopeWriter writer;

@@ -80,5 +80,12 @@ TEST_F(OutboxTest, LargeAppendsAreNotHeld) {
   EXPECT_THAT(SentEntries(), testing::ElementsAre(2));
 }
 
+TEST_F(OutboxTest, AFullEnvelopeLeavesBehindTheUrgentOne) {
+  outbox_.Add(NodeId(2), ClockQuestion{});
+  SendEntry(2, false, 4 << 20);
+  ASSERT_EQ(transport_.sent.size(), 2u);
+  EXPECT_EQ(transport_.sent.front().channel, PeerChannel::kUrgent);
+}
+
 }  // namespace
 }  // namespace flotilla::node

@@ -6,7 +6,7 @@
 #include <variant>
 
 #include "gtest/gtest.h"
-#include "kv/directory/directory.h"
+#include "kv/metadata/metadata.h"
 #include "node/peer/envelope.h"
 #include "tests/node/node_rig.h"
 #include "tests/support/golden_file.h"
@@ -55,11 +55,11 @@ TEST(Relays, EveryNodeServesEverythingWhicheverLinkIsBroken) {
 TEST(Relays, ANewNodeReportsToAMetadataLeaderThatItHasNeverReached) {
   NodeRig rig(1, 4, 3, [](NodeOptions& options) { options.initial_shards = 3; });
   for (uint64_t node = 1; node <= 3; ++node) rig.Start(node);
-  ASSERT_TRUE(rig.AwaitLeader(kv::kDirectoryShard));
-  const uint64_t leader = rig.LeaderOf(kv::kDirectoryShard);
+  ASSERT_TRUE(rig.AwaitLeader(kv::kMetadataShard));
+  const uint64_t leader = rig.LeaderOf(kv::kMetadataShard);
   CutOneWay(rig, 4, leader);
   rig.Start(4);
-  ASSERT_TRUE(rig.RunUntil([&] { return rig.node(4)->Status().directory.nodes.size() == 4; }));
+  ASSERT_TRUE(rig.RunUntil([&] { return rig.node(4)->Status().metadata.nodes.size() == 4; }));
   // One of these two is the relay, and the other takes over.
   for (const uint64_t other : {leader % 3 + 1, (leader + 1) % 3 + 1}) {
     rig.network().UnblockAll();

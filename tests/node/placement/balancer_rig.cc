@@ -21,17 +21,17 @@ sharding::NodeRecord NodeOf(uint64_t id) {
 }  // namespace
 
 BalancerRig::BalancerRig() {
-  for (uint64_t id = 1; id <= kNodes; ++id) Change(directory_.Register(NodeOf(id)));
-  report_.claim.descriptor = {.shard = kShard, .arc = {}, .version = 1};
+  for (uint64_t id = 1; id <= kNodes; ++id) Change(metadata_.Register(NodeOf(id)));
+  report_.claim.descriptor = {.shard = kShard, .slot_range = {}, .version = 1};
   report_.claim.leader = {.term = Term(1), .node = NodeId(1)};
   SetMembers({1, 2, 3});
   Elect();
 }
 
-void BalancerRig::Change(const absl::StatusOr<kv::DirectoryChange>& change) {
+void BalancerRig::Change(const absl::StatusOr<kv::MetadataChange>& change) {
   ASSERT_TRUE(change.ok()) << change.status();
   if (change->empty()) return;
-  ASSERT_TRUE(directory_.Apply(*change).ok());
+  ASSERT_TRUE(metadata_.Apply(*change).ok());
 }
 
 void BalancerRig::Elect(bool plans, Duration hears) {
@@ -55,15 +55,15 @@ void BalancerRig::Elect(bool plans, Duration hears) {
 
 void BalancerRig::FinishRecord(bool durable, bool known) {
   const Recording recording = *std::exchange(recording_, std::nullopt);
-  if (durable) Change(directory_.Record(recording.news));
+  if (durable) Change(metadata_.Record(recording.news));
   recording.done(durable && known);
 }
 
 void BalancerRig::Report() {
-  Change(directory_.Claim({&report_.claim, 1}));
+  Change(metadata_.Claim({&report_.claim, 1}));
   for (uint64_t id = 1; id <= kNodes; ++id) {
     if (silent[id]) continue;
-    DirectoryKeeper::Heard& heard = heard_[NodeId(id)];
+    MetadataKeeper::Heard& heard = heard_[NodeId(id)];
     heard.at = now_;
     heard.report.shards.clear();
     if (report_.claim.leader.node == NodeId(id)) heard.report.shards = {report_};
@@ -83,11 +83,11 @@ void BalancerRig::Look(Duration later) {
   }
   for (const uint64_t voter : keep_up) report_.caught_up.emplace_back(voter);
   Report();
-  balancer_->Tick(Reports(directory_), replicas);
+  balancer_->Tick(Reports(metadata_), replicas);
 }
 
-ClusterReports BalancerRig::Reports(const kv::Directory& directory) const {
-  return {.directory = directory,
+ClusterReports BalancerRig::Reports(const kv::Metadata& metadata) const {
+  return {.metadata = metadata,
           .heard = heard_,
           .leading_since = leading_since_,
           .now = now_,
@@ -96,9 +96,9 @@ ClusterReports BalancerRig::Reports(const kv::Directory& directory) const {
 }
 
 absl::StatusOr<PlanPreview> BalancerRig::Preview(const std::vector<DutyChange>& changes) const {
-  const auto directory = WithDuties(directory_, changes);
-  if (!directory.ok()) return directory.status();
-  const auto basis = balancer_->Basis(Reports(*directory), replicas);
+  const auto metadata = WithDuties(metadata_, changes);
+  if (!metadata.ok()) return metadata.status();
+  const auto basis = balancer_->Basis(Reports(*metadata), replicas);
   if (!basis.ok()) return basis.status();
   return PreviewOf(*basis);
 }
@@ -106,7 +106,7 @@ absl::StatusOr<PlanPreview> BalancerRig::Preview(const std::vector<DutyChange>& 
 bool BalancerRig::Settle(int looks) {
   for (; looks > 0; --looks) {
     Look();
-    const auto& operations = directory_.operations();
+    const auto& operations = metadata_.operations();
     const bool runs = std::any_of(operations.begin(), operations.end(),
                                   [](const auto& each) { return !each.second.has_ended(); });
     if (!runs) return true;
@@ -115,23 +115,23 @@ bool BalancerRig::Settle(int looks) {
 }
 
 void BalancerRig::SetDuty(uint64_t node, sharding::NodeDuty duty) {
-  kv::DirectoryChange change;
-  change.nodes = {directory_.nodes().at(NodeId(node))};
+  kv::MetadataChange change;
+  change.nodes = {metadata_.nodes().at(NodeId(node))};
   change.nodes[0].duty = duty;
   Change(change);
 }
 
 absl::Status BalancerRig::Cancel(uint64_t operation) {
-  const auto change = directory_.Cancel(kv::OperationId(operation));
+  const auto change = metadata_.Cancel(kv::OperationId(operation));
   if (change.ok()) Change(change);
   return change.status();
 }
 
 absl::StatusOr<uint64_t> BalancerRig::Ask(const sharding::Step& step) {
-  const ClusterReports reports = Reports(directory_);
+  const ClusterReports reports = Reports(metadata_);
   const auto asked = balancer_->Asked(step, reports);
   if (!asked.ok()) return asked.status();
-  const auto change = directory_.Begin(*asked, reports.wall_now);
+  const auto change = metadata_.Begin(*asked, reports.wall_now);
   if (!change.ok()) return change.status();
   Change(change);
   return change->operations.back().id.value();
@@ -171,7 +171,7 @@ void BalancerRig::Obey(const ShardOrder& order) {
   if (const auto* split = std::get_if<kv::SplitShard>(&order.what)) {
     if (split->shard_version != claim.descriptor.version) return;
     ++claim.descriptor.version;
-    claim.descriptor.arc.last.value = split->at.value - 1;
+    claim.descriptor.slot_range.last.value = split->at.value - 1;
     return;
   }
   if (const auto* split = std::get_if<kv::CallOffSplit>(&order.what)) {

@@ -1,6 +1,6 @@
 // Balancers without nodes: one shard that obeys what they order, as its leader would, and the
-// directory in which they record it. Several may lead it one after the other; what they write down,
-// and what they order, may get lost.
+// metadata shard in which they record it. Several may lead it one after the other; what they write
+// down, and what they order, may get lost.
 #ifndef FLOTILLA_TESTS_NODE_PLACEMENT_BALANCER_RIG_H_
 #define FLOTILLA_TESTS_NODE_PLACEMENT_BALANCER_RIG_H_
 
@@ -23,8 +23,8 @@ class BalancerRig {
 
   BalancerRig();
 
-  // Another node leads the directory from now on; what the last one knew is gone. So long after
-  // that it looks first.
+  // Another node leads the metadata shard from now on; what the last one knew is gone. So long
+  // after that it looks first.
   void Elect(bool plans = true, Duration hears = std::chrono::seconds(10));
   // Time passes and the leader looks, once. Records and orders take effect unless they are held.
   void Look(Duration later = std::chrono::seconds(1));
@@ -51,9 +51,9 @@ class BalancerRig {
   void SetMembers(const std::vector<uint64_t>& voters, const std::vector<uint64_t>& learners = {});
   void Obey(const ShardOrder& order);
 
-  const kv::Directory& directory() const { return directory_; }
+  const kv::Metadata& metadata() const { return metadata_; }
   kv::OperationRecord operation(uint64_t id) const {
-    return directory_.operations().at(kv::OperationId(id));
+    return metadata_.operations().at(kv::OperationId(id));
   }
   kv::OperationState state(uint64_t id) const { return operation(id).state; }
   const std::map<ShardId, StepUnderWay>& under_way() const { return balancer_->under_way(); }
@@ -76,14 +76,14 @@ class BalancerRig {
   };
 
   std::vector<uint64_t> Members(sharding::ReplicaRole role) const;
-  void Change(const absl::StatusOr<kv::DirectoryChange>& change);
+  void Change(const absl::StatusOr<kv::MetadataChange>& change);
   void Report();
-  ClusterReports Reports(const kv::Directory& directory) const;
+  ClusterReports Reports(const kv::Metadata& metadata) const;
 
   NullLogger logger_;
-  kv::Directory directory_;
+  kv::Metadata metadata_;
   ShardReport report_;
-  std::map<NodeId, DirectoryKeeper::Heard> heard_;
+  std::map<NodeId, MetadataKeeper::Heard> heard_;
   MonoTime now_{std::chrono::hours(1)};
   MonoTime leading_since_;
   std::optional<Recording> recording_;

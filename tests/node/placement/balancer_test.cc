@@ -1,15 +1,15 @@
-// The directory's leader spreads, drains, repairs and splits by itself.
+// The metadata leader spreads, drains, repairs and splits by itself.
 #include <algorithm>
 #include <map>
 #include <set>
 #include <string>
 
 #include "gtest/gtest.h"
-#include "kv/directory/directory.h"
+#include "kv/metadata/metadata.h"
 #include "kv/rows/rows.h"
 #include "node/node.h"
 #include "tests/node/node_rig.h"
-#include "tests/support/ring_halves.h"
+#include "tests/support/slot_halves.h"
 
 namespace flotilla::node {
 namespace {
@@ -47,9 +47,10 @@ std::map<uint64_t, int> VotersByNode(NodeRig& rig, uint64_t machines, uint32_t s
   return led == shards ? voters : std::map<uint64_t, int>();
 }
 
-// Whether all groups, the directory's too, have a leader, and no node leads two more than another.
+// Whether all groups, the metadata shard's too, have a leader, and no node leads two more than
+// another.
 bool LeadsEvenly(NodeRig& rig, uint64_t machines, uint32_t shards) {
-  std::map<uint64_t, int> leaders{{rig.LeaderOf(kv::kDirectoryShard), 1}};
+  std::map<uint64_t, int> leaders{{rig.LeaderOf(kv::kMetadataShard), 1}};
   for (uint32_t shard = 1; shard <= shards; ++shard) ++leaders[rig.LeaderOf(ShardId(shard))];
   if (leaders.contains(0) || leaders.size() != machines) return false;
   const auto [fewest, most] = std::minmax_element(
@@ -57,13 +58,13 @@ bool LeadsEvenly(NodeRig& rig, uint64_t machines, uint32_t shards) {
   return most->second <= fewest->second + 1;
 }
 
-// Whether no node has two replicas more than another; the directory's count.
+// Whether no node has two replicas more than another; the metadata shard's count.
 bool IsEven(NodeRig& rig, uint64_t machines) {
   size_t most = 0;
   size_t fewest = SIZE_MAX;
   for (uint64_t id = 1; id <= machines; ++id) {
     const NodeStatus status = rig.node(id)->Status();
-    const size_t replicas = status.replicas.size() + (status.directory.replica ? 1 : 0);
+    const size_t replicas = status.replicas.size() + (status.metadata.replica ? 1 : 0);
     most = std::max(most, replicas);
     fewest = std::min(fewest, replicas);
   }
@@ -73,7 +74,7 @@ bool IsEven(NodeRig& rig, uint64_t machines) {
 absl::Status SetDuty(NodeRig& rig, uint64_t node, sharding::NodeDuty duty) {
   absl::Status answer = absl::UnknownError("not answered");
   bool answered = false;
-  rig.node(rig.LeaderOf(kv::kDirectoryShard))
+  rig.node(rig.LeaderOf(kv::kMetadataShard))
       ->SetNodeDuty(NodeId(node), duty, [&](const absl::Status& status) {
         answer = status;
         answered = true;
@@ -83,14 +84,14 @@ absl::Status SetDuty(NodeRig& rig, uint64_t node, sharding::NodeDuty duty) {
 }
 
 bool Registered(NodeRig& rig, uint64_t asked, size_t nodes) {
-  return rig.RunUntil([&] { return rig.node(asked)->Status().directory.nodes.size() == nodes; });
+  return rig.RunUntil([&] { return rig.node(asked)->Status().metadata.nodes.size() == nodes; });
 }
 
 TEST(NodeBalancer, ANewNodeGetsItsShareAndNoMore) {
   constexpr uint32_t kShards = 8;
   NodeRig rig(1, 4, 3, Balanced(kShards));
   for (uint64_t id = 1; id <= 3; ++id) rig.Start(id);
-  ASSERT_TRUE(rig.AwaitLeader(kv::kDirectoryShard));
+  ASSERT_TRUE(rig.AwaitLeader(kv::kMetadataShard));
   ASSERT_TRUE(rig.RunUntil([&] { return VotersByNode(rig, 3, kShards).size() == 3; }));
   ASSERT_TRUE(rig.Put(1, Lower(), "kept").error.ok());
   rig.Start(4);
@@ -150,18 +151,18 @@ TEST(NodeBalancer, ADrainedNodeHasNothingLeftAndMayComeBack) {
   constexpr uint32_t kShards = 4;
   NodeRig rig(2, 4, 4, Balanced(kShards));
   rig.StartAll();
-  ASSERT_TRUE(rig.AwaitLeader(kv::kDirectoryShard));
+  ASSERT_TRUE(rig.AwaitLeader(kv::kMetadataShard));
   ASSERT_TRUE(Registered(rig, 1, 4));
-  // Node 1 leads the directory, as the first founder, and must give that up, too.
+  // Node 1 leads the metadata shard, as the first initial node, and must give that up, too.
   ASSERT_TRUE(SetDuty(rig, 1, sharding::NodeDuty::kDrain).ok());
   EXPECT_TRUE(rig.RunUntil(
       [&] {
         const NodeStatus status = rig.node(1)->Status();
-        return status.replicas.empty() && !status.directory.replica.has_value() &&
+        return status.replicas.empty() && !status.metadata.replica.has_value() &&
                VotersByNode(rig, 4, kShards).size() == 3;
       },
       seconds(120)));
-  ASSERT_TRUE(rig.AwaitLeader(kv::kDirectoryShard));
+  ASSERT_TRUE(rig.AwaitLeader(kv::kMetadataShard));
   ASSERT_TRUE(rig.RunUntil([&] { return SetDuty(rig, 1, sharding::NodeDuty::kServe).ok(); }));
   EXPECT_TRUE(rig.RunUntil([&] { return !VotersByNode(rig, 4, kShards).empty() && IsEven(rig, 4); },
                            seconds(120)));
@@ -172,7 +173,7 @@ TEST(NodeBalancer, ANodeWithoutSpaceLeadsNothing) {
   constexpr uint32_t kShards = 6;
   NodeRig rig(4, 3, 3, Balanced(kShards));
   rig.StartAll();
-  ASSERT_TRUE(rig.AwaitLeader(kv::kDirectoryShard));
+  ASSERT_TRUE(rig.AwaitLeader(kv::kMetadataShard));
   ASSERT_TRUE(rig.RunUntil([&] { return LeadsEvenly(rig, 3, kShards); }, seconds(60)));
   const uint64_t full = rig.LeaderOf(ShardId(1));
   simulation::SimDisk& disk = rig.machine(full).disk();
@@ -186,7 +187,7 @@ TEST(NodeBalancer, ANodeWithoutSpaceLeadsNothing) {
         return false;
       }
     }
-    return rig.LeaderOf(kv::kDirectoryShard) != full;
+    return rig.LeaderOf(kv::kMetadataShard) != full;
   };
   EXPECT_TRUE(rig.RunUntil(leads_nothing, seconds(20)));
   EXPECT_TRUE(rig.Put(full, Lower(), "kept").error.ok());
@@ -198,13 +199,13 @@ TEST(NodeBalancer, ADeadNodeIsReplacedAfterItsTime) {
   constexpr uint32_t kShards = 4;
   NodeRig rig(3, 4, 4, Balanced(kShards, seconds(20)));
   rig.StartAll();
-  ASSERT_TRUE(rig.AwaitLeader(kv::kDirectoryShard));
+  ASSERT_TRUE(rig.AwaitLeader(kv::kMetadataShard));
   ASSERT_TRUE(rig.Put(2, Upper(), "kept").error.ok());
   ASSERT_TRUE(Registered(rig, 2, 4));
   rig.Kill(1);
   const std::map<uint64_t, int> others{{2, 4}, {3, 4}, {4, 4}};
   EXPECT_TRUE(rig.RunUntil([&] { return VotersByNode(rig, 4, kShards) == others; }, seconds(180)));
-  EXPECT_TRUE(rig.RunUntil([&] { return rig.node(4)->Status().directory.replica.has_value(); },
+  EXPECT_TRUE(rig.RunUntil([&] { return rig.node(4)->Status().metadata.replica.has_value(); },
                            seconds(60)));
   EXPECT_EQ(rig.Get(3, Upper()), "kept");
 }
@@ -215,10 +216,10 @@ TEST(NodeBalancer, NothingIsHandedOverToANodeThatHasJustDied) {
   constexpr uint32_t kShards = 4;
   NodeRig rig(7, 3, 3, Balanced(kShards));
   rig.StartAll();
-  ASSERT_TRUE(rig.AwaitLeader(kv::kDirectoryShard));
+  ASSERT_TRUE(rig.AwaitLeader(kv::kMetadataShard));
   ASSERT_TRUE(Registered(rig, 1, 3));
-  const uint64_t directory = rig.LeaderOf(kv::kDirectoryShard);
-  const uint64_t victim = directory == 1 ? 2 : 1;
+  const uint64_t metadata = rig.LeaderOf(kv::kMetadataShard);
+  const uint64_t victim = metadata == 1 ? 2 : 1;
   ASSERT_TRUE(rig.RunUntil([&] { return LeadsEvenly(rig, 3, kShards); }, seconds(60)));
   rig.Kill(victim);
   const auto all_led = [&] { return VotersByNode(rig, 3, kShards).size() == 3; };
@@ -227,7 +228,7 @@ TEST(NodeBalancer, NothingIsHandedOverToANodeThatHasJustDied) {
   while (rig.world().now() < end) {
     for (int key = 0; key < 8; ++key) {
       const Duration begin = rig.world().now();
-      ASSERT_TRUE(rig.Put(directory, "key" + std::to_string(key), "written").error.ok());
+      ASSERT_TRUE(rig.Put(metadata, "key" + std::to_string(key), "written").error.ok());
       EXPECT_LT(rig.world().now() - begin, std::chrono::milliseconds(300)) << key;
     }
   }
@@ -237,14 +238,14 @@ TEST(NodeBalancer, ANodeThatLeavesIsForgottenWhenItIsEmptyAndSilent) {
   constexpr uint32_t kShards = 4;
   NodeRig rig(4, 4, 4, Balanced(kShards));
   rig.StartAll();
-  ASSERT_TRUE(rig.AwaitLeader(kv::kDirectoryShard));
+  ASSERT_TRUE(rig.AwaitLeader(kv::kMetadataShard));
   ASSERT_TRUE(Registered(rig, 1, 4));
   ASSERT_TRUE(SetDuty(rig, 4, sharding::NodeDuty::kLeave).ok());
   ASSERT_TRUE(rig.RunUntil([&] { return rig.node(4)->Status().replicas.empty(); }, seconds(120)));
-  EXPECT_EQ(rig.node(1)->Status().directory.nodes.size(), 4u);
+  EXPECT_EQ(rig.node(1)->Status().metadata.nodes.size(), 4u);
   rig.Kill(4);
   EXPECT_TRUE(
-      rig.RunUntil([&] { return rig.node(1)->Status().directory.nodes.size() == 3; }, seconds(60)));
+      rig.RunUntil([&] { return rig.node(1)->Status().metadata.nodes.size() == 3; }, seconds(60)));
 }
 
 std::function<void(NodeOptions&)> OfOneReplica(uint32_t shards) {
@@ -254,55 +255,55 @@ std::function<void(NodeOptions&)> OfOneReplica(uint32_t shards) {
   };
 }
 
-std::set<uint64_t> KeepersOfDirectory(NodeRig& rig) {
-  const uint64_t leader = rig.LeaderOf(kv::kDirectoryShard);
+std::set<uint64_t> KeepersOfMetadata(NodeRig& rig) {
+  const uint64_t leader = rig.LeaderOf(kv::kMetadataShard);
   std::set<uint64_t> keepers;
   if (leader == 0) return keepers;
   const NodeStatus status = rig.node(leader)->Status();
-  for (const raft::Member& voter : status.directory.replica->raft.configuration.voters) {
+  for (const raft::Member& voter : status.metadata.replica->raft.configuration.voters) {
     keepers.insert(voter.node.value());
   }
   return keepers;
 }
 
-TEST(NodeBalancer, TheDirectoryIsKeptByThreeHoweverFewReplicasShardsHave) {
+TEST(NodeBalancer, TheMetadataIsKeptByThreeHoweverFewReplicasShardsHave) {
   NodeRig rig(10, 4, 1, OfOneReplica(1));
   rig.Start(1);
-  ASSERT_TRUE(rig.AwaitLeader(kv::kDirectoryShard));
+  ASSERT_TRUE(rig.AwaitLeader(kv::kMetadataShard));
   for (uint64_t id = 2; id <= 4; ++id) rig.Start(id);
-  ASSERT_TRUE(rig.RunUntil([&] { return KeepersOfDirectory(rig).size() == 3; }, seconds(60)));
+  ASSERT_TRUE(rig.RunUntil([&] { return KeepersOfMetadata(rig).size() == 3; }, seconds(60)));
   ASSERT_TRUE(Registered(rig, 1, 4));
-  const uint64_t drained = *KeepersOfDirectory(rig).begin();
+  const uint64_t drained = *KeepersOfMetadata(rig).begin();
   ASSERT_TRUE(SetDuty(rig, drained, sharding::NodeDuty::kDrain).ok());
   EXPECT_TRUE(rig.RunUntil(
       [&] {
         const NodeStatus status = rig.node(drained)->Status();
-        return status.replicas.empty() && !status.directory.replica.has_value();
+        return status.replicas.empty() && !status.metadata.replica.has_value();
       },
       seconds(60)));
-  EXPECT_TRUE(rig.RunUntil([&] { return KeepersOfDirectory(rig).size() == 3; }));
+  EXPECT_TRUE(rig.RunUntil([&] { return KeepersOfMetadata(rig).size() == 3; }));
 }
 
 // It has no other replica.
-TEST(NodeBalancer, ANodeThatVotesInTheDirectoryIsNotForgotten) {
+TEST(NodeBalancer, ANodeThatVotesInTheMetadataIsNotForgotten) {
   NodeRig rig(11, 4, 4, OfOneReplica(1));
   rig.StartAll();
-  ASSERT_TRUE(rig.AwaitLeader(kv::kDirectoryShard));
+  ASSERT_TRUE(rig.AwaitLeader(kv::kMetadataShard));
   ASSERT_TRUE(Registered(rig, 1, 4));
   uint64_t leaving = 0;
-  for (const uint64_t keeper : KeepersOfDirectory(rig)) {
-    const bool leads = keeper == rig.LeaderOf(kv::kDirectoryShard);
+  for (const uint64_t keeper : KeepersOfMetadata(rig)) {
+    const bool leads = keeper == rig.LeaderOf(kv::kMetadataShard);
     if (!leads && rig.node(keeper)->Status().replicas.empty()) leaving = keeper;
   }
   ASSERT_NE(leaving, 0u);
   ASSERT_TRUE(SetDuty(rig, leaving, sharding::NodeDuty::kLeave).ok());
   rig.Kill(leaving);
   const auto forgotten = [&] {
-    const uint64_t leader = rig.LeaderOf(kv::kDirectoryShard);
-    return leader != 0 && rig.node(leader)->Status().directory.nodes.size() == 3;
+    const uint64_t leader = rig.LeaderOf(kv::kMetadataShard);
+    return leader != 0 && rig.node(leader)->Status().metadata.nodes.size() == 3;
   };
   ASSERT_TRUE(rig.RunUntil(forgotten, seconds(60)));
-  EXPECT_FALSE(KeepersOfDirectory(rig).contains(leaving));
+  EXPECT_FALSE(KeepersOfMetadata(rig).contains(leaving));
 }
 
 TEST(NodeBalancer, ALargeShardIsSplit) {
@@ -358,7 +359,7 @@ TEST(NodeBalancer, AHotShardIsSplitWhereItIsHot) {
   ASSERT_TRUE(WriteUntil(
       rig, keys, [&] { return shards().size() == 2; }, seconds(30)));
   sharding::Slot cut;
-  for (const auto& [descriptor, route] : shards()) cut = std::max(cut, descriptor.arc.first);
+  for (const auto& [descriptor, route] : shards()) cut = std::max(cut, descriptor.slot_range.first);
   EXPECT_LT(first, cut);
   EXPECT_LE(cut, second);
   // What is left is one hot key in each.
@@ -370,7 +371,7 @@ TEST(NodeBalancer, LeadersOfHotShardsChangePlaces) {
   constexpr uint32_t kShards = 6;
   NodeRig rig(9, 3, 3, WeighingLoad(kShards, 0));
   rig.StartAll();
-  ASSERT_TRUE(rig.AwaitLeader(kv::kDirectoryShard));
+  ASSERT_TRUE(rig.AwaitLeader(kv::kMetadataShard));
   ASSERT_TRUE(rig.RunUntil([&] { return LeadsEvenly(rig, 3, kShards); }, seconds(60)));
   // Two keys in shards that one node leads.
   std::map<uint64_t, std::map<ShardId, std::string>> keys;
@@ -399,10 +400,10 @@ TEST(NodeBalancer, LeadersOfHotShardsChangePlaces) {
 TEST(NodeBalancer, OnlyTheDirectorysLeaderTakesDutiesAndNamesItself) {
   NodeRig rig(6, 3, 3, Balanced(1));
   rig.StartAll();
-  ASSERT_TRUE(rig.AwaitLeader(kv::kDirectoryShard));
+  ASSERT_TRUE(rig.AwaitLeader(kv::kMetadataShard));
   ASSERT_TRUE(Registered(rig, 1, 3));
   EXPECT_TRUE(absl::IsNotFound(SetDuty(rig, 9, sharding::NodeDuty::kDrain)));
-  const uint64_t leader = rig.LeaderOf(kv::kDirectoryShard);
+  const uint64_t leader = rig.LeaderOf(kv::kMetadataShard);
   absl::Status answer;
   rig.node(leader == 1 ? 2 : 1)
       ->SetNodeDuty(NodeId(3), sharding::NodeDuty::kDrain,
@@ -415,16 +416,16 @@ TEST(NodeBalancer, OnlyTheDirectorysLeaderTakesDutiesAndNamesItself) {
 TEST(NodeBalancer, TheNextLeaderKnowsADutyFromTheBeginning) {
   NodeRig rig(7, 3, 3, Balanced(1));
   rig.StartAll();
-  ASSERT_TRUE(rig.AwaitLeader(kv::kDirectoryShard));
+  ASSERT_TRUE(rig.AwaitLeader(kv::kMetadataShard));
   ASSERT_TRUE(Registered(rig, 1, 3));
-  const uint64_t first = rig.LeaderOf(kv::kDirectoryShard);
+  const uint64_t first = rig.LeaderOf(kv::kMetadataShard);
   const uint64_t drained = first == 3 ? 2 : 3;
   ASSERT_TRUE(SetDuty(rig, drained, sharding::NodeDuty::kDrain).ok());
   rig.PowerOff(first);
-  DirectoryStatus told;
+  MetadataStatus told;
   ASSERT_TRUE(rig.RunUntil([&] {
     for (uint64_t id = 1; id <= 3 && told.heard.empty(); ++id) {
-      if (rig.running(id)) told = rig.node(id)->Status().directory;
+      if (rig.running(id)) told = rig.node(id)->Status().metadata;
     }
     return !told.heard.empty();
   }));

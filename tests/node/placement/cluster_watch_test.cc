@@ -20,9 +20,9 @@ ShardView During(const sharding::Step& step) {
     report.claim.configuration.replicas.push_back({NodeId(node), ReplicaId(node)});
   }
   report.claim.leader = {.term = Term(1), .node = NodeId(1)};
-  const kv::Directory directory;
-  const std::map<NodeId, DirectoryKeeper::Heard> heard;
-  const ClusterReports reports{.directory = directory,
+  const kv::Metadata metadata;
+  const std::map<NodeId, MetadataKeeper::Heard> heard;
+  const ClusterReports reports{.metadata = metadata,
                                .heard = heard,
                                .leading_since = {},
                                .now = {},
@@ -40,14 +40,14 @@ std::vector<uint64_t> NodesOf(const ShardView& view) {
 }
 
 TEST(ClusterWatch, ANodeSettlesForAWhileAfterItCame) {
-  kv::Directory directory;
+  kv::Metadata metadata;
   sharding::NodeRecord record;
   record.node = NodeId(4);
-  ASSERT_TRUE(directory.Apply(*directory.Register(record)).ok());
-  const std::map<NodeId, DirectoryKeeper::Heard> heard;
+  ASSERT_TRUE(metadata.Apply(*metadata.Register(record)).ok());
+  const std::map<NodeId, MetadataKeeper::Heard> heard;
   const auto settles = [&](Duration since) {
     const MonoTime now = MonoTime() + std::chrono::hours(1);
-    const ClusterReports reports{.directory = directory,
+    const ClusterReports reports{.metadata = metadata,
                                  .heard = heard,
                                  .leading_since = now,
                                  .now = now,

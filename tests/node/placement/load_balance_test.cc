@@ -114,7 +114,7 @@ TEST(LoadSplit, PeaksOfAFewSecondsSplitNothing) {
   EXPECT_EQ(rig.splits().size(), 0u);
 }
 
-TEST(LoadSplit, ANewLeaderOfTheDirectoryMeasuresFirst) {
+TEST(LoadSplit, ANewLeaderOfTheMetadataMeasuresFirst) {
   LoadRig rig(4, 4, SplitAbove(100));
   rig.Ask(Every(64), Always(100));
   for (int i = 0; i < 20; ++i) {

@@ -20,18 +20,19 @@ constexpr uint32_t kReplicasPerShard = 3;
 LoadRig::LoadRig(uint64_t nodes, uint64_t shards, sharding::PlannerOptions planner)
     : nodes_(nodes), options_{.planner = planner} {
   for (uint64_t id = 1; id <= nodes; ++id) {
-    Change(directory_.Register({.node = NodeId(id),
-                                .incarnation = Incarnation(id),
-                                .peer_address = "p",
-                                .client_address = "c"}));
+    Change(metadata_.Register({.node = NodeId(id),
+                               .incarnation = Incarnation(id),
+                               .peer_address = "p",
+                               .client_address = "c"}));
   }
   for (uint64_t i = 0; i < shards; ++i) {
     sharding::ShardClaim& claim = shards_[ShardId(i + 1)];
     const uint64_t first = i * sharding::kSlotCount / shards;
     const uint64_t last = (i + 1) * sharding::kSlotCount / shards - 1;
-    claim.descriptor = {.shard = ShardId(i + 1),
-                        .arc = {{static_cast<uint16_t>(first)}, {static_cast<uint16_t>(last)}},
-                        .version = 1};
+    claim.descriptor = {
+        .shard = ShardId(i + 1),
+        .slot_range = {{static_cast<uint16_t>(first)}, {static_cast<uint16_t>(last)}},
+        .version = 1};
     claim.leader = {.term = Term(1), .node = NodeId(i % nodes + 1)};
     claim.configuration.index = LogIndex(1);
     // With each leader in turn, all pairs of other nodes.
@@ -52,10 +53,10 @@ void LoadRig::Ask(std::vector<sharding::Slot> slots, LoadAt load) {
   load_ = std::move(load);
 }
 
-void LoadRig::Change(const absl::StatusOr<kv::DirectoryChange>& change) {
+void LoadRig::Change(const absl::StatusOr<kv::MetadataChange>& change) {
   ASSERT_TRUE(change.ok()) << change.status();
   if (change->empty()) return;
-  ASSERT_TRUE(directory_.Apply(*change).ok());
+  ASSERT_TRUE(metadata_.Apply(*change).ok());
 }
 
 void LoadRig::Elect() {
@@ -66,7 +67,7 @@ void LoadRig::Elect() {
           .send = [this](NodeId, const ShardOrder& order) { Obey(order); },
           .record =
               [this](const kv::OperationNews& news, const std::function<void(bool)>& done) {
-                Change(directory_.Record(news));
+                Change(metadata_.Record(news));
                 done(true);
               },
           .forget = [](NodeId) {}});
@@ -75,7 +76,7 @@ void LoadRig::Elect() {
 double LoadRig::LoadOf(const sharding::ShardClaim& shard) const {
   double load = scans_;
   for (const sharding::Slot slot : slots_) {
-    if (shard.descriptor.arc.Contains(slot)) load += load_(shard, slot, now());
+    if (shard.descriptor.slot_range.Contains(slot)) load += load_(shard, slot, now());
   }
   return load;
 }
@@ -96,7 +97,7 @@ LoadSample LoadRig::Sample(const sharding::ShardClaim& shard) {
   std::vector<std::pair<double, sharding::Slot>> upto;
   double all = 0;
   for (const sharding::Slot slot : slots_) {
-    if (!shard.descriptor.arc.Contains(slot)) continue;
+    if (!shard.descriptor.slot_range.Contains(slot)) continue;
     all += load_(shard, slot, now());
     upto.emplace_back(all, slot);
   }
@@ -132,7 +133,7 @@ void LoadRig::Report() {
     heard_[NodeId(id)].report.shards.clear();
   }
   for (const auto& [id, claim] : shards_) {
-    Change(directory_.Claim({&claim, 1}));
+    Change(metadata_.Claim({&claim, 1}));
     ShardReport report{.claim = claim};
     report.claim.counters = {.bytes = 1, .load = windows_[id].load, .report = windows_[id].number};
     report.load_sample = windows_[id].sample;
@@ -149,7 +150,7 @@ void LoadRig::Run(Duration time) {
     now_ += seconds(1);
     if (now().count() % Duration(seconds(2)).count() == 0) Measure();
     Report();
-    balancer_->Tick({.directory = directory_,
+    balancer_->Tick({.metadata = metadata_,
                      .heard = heard_,
                      .leading_since = leading_since_,
                      .now = now_,
@@ -167,12 +168,12 @@ void LoadRig::Obey(const ShardOrder& order) {
     events_.push_back({.at = now(), .shard = order.shard, .child = {}});
   } else if (const auto* split = std::get_if<kv::SplitShard>(&order.what)) {
     if (split->shard_version != claim.descriptor.version) return;
-    ASSERT_TRUE(claim.descriptor.arc.IsCutBy(split->at));
+    ASSERT_TRUE(claim.descriptor.slot_range.IsCutBy(split->at));
     ++claim.descriptor.version;
     sharding::ShardClaim& child = shards_[split->child] = claim;
     child.descriptor.shard = split->child;
-    child.descriptor.arc.first = split->at;
-    claim.descriptor.arc.last.value = static_cast<uint16_t>(split->at.value - 1);
+    child.descriptor.slot_range.first = split->at;
+    claim.descriptor.slot_range.last.value = static_cast<uint16_t>(split->at.value - 1);
     events_.push_back({.at = now(), .shard = order.shard, .child = split->child});
   } else {
     ChangeMembers(std::get<node::ChangeMembers>(order.what), claim.configuration);

@@ -17,7 +17,7 @@
 
 namespace flotilla::node {
 
-// Equal arcs with three replicas each, led evenly. A window of load is two seconds long.
+// Equal slot ranges with three replicas each, led evenly. A window of load is two seconds long.
 class LoadRig {
  public:
   // Requests per second for a slot of a shard.
@@ -35,7 +35,7 @@ class LoadRig {
   // Whoever leads it says nothing of its load.
   void Mute(ShardId shard, bool mute = true) { muted_[shard] = mute; }
   void Run(Duration time);
-  // Another node leads the directory from now on.
+  // Another node leads the metadata shard from now on.
   void Elect();
 
   const std::map<ShardId, sharding::ShardClaim>& shards() const { return shards_; }
@@ -71,7 +71,7 @@ class LoadRig {
   static void ChangeMembers(const node::ChangeMembers& change,
                             sharding::ConfigurationClaim& configuration);
   std::vector<Event> Events(bool splits) const;
-  void Change(const absl::StatusOr<kv::DirectoryChange>& change);
+  void Change(const absl::StatusOr<kv::MetadataChange>& change);
 
   const uint64_t nodes_;
   BalancerOptions options_;
@@ -84,8 +84,8 @@ class LoadRig {
   std::map<ShardId, bool> muted_;
   std::map<ShardId, sharding::ShardClaim> shards_;
   std::map<ShardId, Window> windows_;
-  kv::Directory directory_;
-  std::map<NodeId, DirectoryKeeper::Heard> heard_;
+  kv::Metadata metadata_;
+  std::map<NodeId, MetadataKeeper::Heard> heard_;
   MonoTime now_ = kBegin;
   MonoTime leading_since_ = kBegin;
   std::vector<Event> events_;

@@ -13,10 +13,10 @@ constexpr ShardId kWatchedShard{7};
 class LoadWatchTest : public ::testing::Test {
  protected:
   LoadWatchTest() {
-    shard_.claim.descriptor = {.shard = kWatchedShard, .arc = {}, .version = 1};
+    shard_.claim.descriptor = {.shard = kWatchedShard, .slot_range = {}, .version = 1};
     shard_.claim.leader = {.term = Term(1), .node = NodeId(1)};
   }
-  // A window ends, and the directory hears of it.
+  // A window ends, and the metadata shard hears of it.
   void Hear(uint64_t load, LoadSample sample = {}) {
     now_ += seconds(2);
     shard_.claim.counters.load = load;
@@ -63,10 +63,10 @@ TEST_F(LoadWatchTest, ForgetsAShardThatIsNotHeardOf) {
   EXPECT_EQ(watch_.Recent(kWatchedShard), std::nullopt);
 }
 
-TEST_F(LoadWatchTest, BeginsAnewWhenTheArcIsAnother) {
+TEST_F(LoadWatchTest, BeginsAnewWhenTheSlotRangeIsAnother) {
   Hear(100, 100);
   ++shard_.claim.descriptor.version;
-  shard_.claim.descriptor.arc.last.value /= 2;
+  shard_.claim.descriptor.slot_range.last.value /= 2;
   shard_.claim.counters.report = 0;
   Hear(40, 11);
   EXPECT_EQ(watch_.Recent(kWatchedShard), std::nullopt);

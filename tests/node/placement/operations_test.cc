@@ -1,4 +1,4 @@
-// Operations are written down before they begin, carried on by whoever leads the directory,
+// Operations are written down before they begin, carried on by whoever leads the metadata shard,
 // cancelled in any state, and all of them end.
 #include <string>
 #include <vector>
@@ -44,7 +44,7 @@ TEST(Operations, WhatCouldNotBeWrittenDownIsPlannedAgain) {
   rig.hold_records = false;
   EXPECT_TRUE(rig.Settle());
   EXPECT_THAT(rig.Voters(), ElementsAre(1, 3, 4));
-  EXPECT_EQ(rig.directory().operations().size(), 1u);
+  EXPECT_EQ(rig.metadata().operations().size(), 1u);
 }
 
 // Only the answer was lost.
@@ -57,7 +57,7 @@ TEST(Operations, WhatWasWrittenDownUnknownToItsLeaderIsCarriedOn) {
   rig.hold_records = false;
   EXPECT_TRUE(rig.Settle());
   EXPECT_THAT(rig.Voters(), ElementsAre(1, 3, 4));
-  EXPECT_EQ(rig.directory().operations().size(), 1u);
+  EXPECT_EQ(rig.metadata().operations().size(), 1u);
   EXPECT_EQ(rig.state(1), OperationState::kSucceeded);
 }
 
@@ -91,7 +91,7 @@ TEST(Operations, ANewLeaderCarriesOnFromWhereverTheLastOneStopped) {
       EXPECT_EQ(rig.Voters(), left) << looks;
       EXPECT_THAT(rig.Learners(), IsEmpty());
       EXPECT_EQ(rig.state(1), OperationState::kSucceeded) << looks;
-      EXPECT_EQ(rig.directory().operations().size(), 1u) << looks;
+      EXPECT_EQ(rig.metadata().operations().size(), 1u) << looks;
     }
   }
 }
@@ -116,7 +116,7 @@ TEST(Operations, WhoDoesNotPlanBeginsNothing) {
   rig.Elect(/*plans=*/false);
   rig.SetDuty(2, NodeDuty::kDrain);
   for (int i = 0; i < 10; ++i) rig.Look();
-  EXPECT_THAT(rig.directory().operations(), IsEmpty());
+  EXPECT_THAT(rig.metadata().operations(), IsEmpty());
   EXPECT_THAT(rig.orders, IsEmpty());
 }
 
@@ -127,7 +127,7 @@ TEST(Operations, ANewLeaderGivesUpWhatNoLongerFits) {
   rig.SetMembers({1, 2, 3, 4});
   rig.Look();
   rig.Look();
-  ASSERT_EQ(rig.directory().operations().size(), 1u);
+  ASSERT_EQ(rig.metadata().operations().size(), 1u);
   const auto removal = std::get<sharding::RemoveReplica>(rig.operation(1).step);
   Nodes left{1, 2, 3, 4};
   std::erase(left, removal.from.value() == 4 ? 3 : 4);
@@ -272,7 +272,7 @@ TEST(Operations, WhatWasCancelledIsNotBegunAgainForAWhile) {
   EXPECT_TRUE(rig.Settle());
   rig.Elect();  // the next leader knows of it, too
   for (int i = 0; i < 9; ++i) rig.Look(minutes(1));
-  EXPECT_EQ(rig.directory().operations().size(), 1u);
+  EXPECT_EQ(rig.metadata().operations().size(), 1u);
   EXPECT_THAT(rig.Voters(), ElementsAre(1, 2, 3));
   for (int i = 0; i < 10; ++i) rig.Look(minutes(1));
   EXPECT_THAT(rig.Voters(), ElementsAre(1, 3, 4));
@@ -306,7 +306,7 @@ TEST(AskedOperations, AreCarriedOutAlthoughTheBalancerIsOff) {
   EXPECT_THAT(rig.Voters(), ElementsAre(1, 2, 3));
 }
 
-TEST(AskedOperations, OutliveWhoeverLeadsTheDirectory) {
+TEST(AskedOperations, OutliveWhoeverLeadsTheMetadata) {
   BalancerRig rig;
   rig.fills = false;
   EXPECT_TRUE(rig.Ask(Move(2, 4)).ok());
@@ -327,10 +327,10 @@ TEST(AskedOperations, MayBeAskedForAgainInTheMiddle) {
   EXPECT_EQ(*rig.Ask(Move(1, 4)), 1u);
   EXPECT_TRUE(rig.Settle());
   EXPECT_THAT(rig.Voters(), ElementsAre(2, 3, 4));
-  EXPECT_EQ(rig.directory().operations().size(), 1u);
+  EXPECT_EQ(rig.metadata().operations().size(), 1u);
 }
 
-TEST(AskedOperations, ASplitIsGivenItsChildByTheDirectory) {
+TEST(AskedOperations, ASplitIsGivenItsChildByTheMetadata) {
   BalancerRig rig;
   rig.Elect(/*plans=*/false);
   EXPECT_EQ(*rig.Ask(Split(5)), 1u);
@@ -390,7 +390,7 @@ TEST(AskedOperations, WhatDoesNotFitIsRefused) {
   rig.Look(seconds(10));
   EXPECT_EQ(code(Remove(2)), absl::StatusCode::kFailedPrecondition) << "1 of 2 would be up";
   EXPECT_EQ(code(Remove(3)), absl::StatusCode::kOk);
-  EXPECT_EQ(rig.directory().operations().size(), 1u);
+  EXPECT_EQ(rig.metadata().operations().size(), 1u);
 }
 
 // Both nodes are up, but the replica on one of them has failed, or lags.

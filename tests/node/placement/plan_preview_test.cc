@@ -3,7 +3,7 @@
 #include <string>
 #include <vector>
 
-#include "kv/directory/directory.h"
+#include "kv/metadata/metadata.h"
 #include "node/node.h"
 #include "tests/node/node_rig.h"
 #include "tests/node/placement/balancer_rig.h"
@@ -56,7 +56,7 @@ TEST(PlanPreview, ShowsWhatADrainWouldMoveAndWhatThatCosts) {
   BalancerRig rig;
   rig.claim().counters.bytes = 700;
   rig.Look();
-  const kv::Directory before = rig.directory();
+  const kv::Metadata before = rig.metadata();
   const auto preview = rig.Preview({Drain(2)});
   ASSERT_TRUE(preview.ok()) << preview.status();
   EXPECT_EQ(StepsOf(*preview), Texts{"move shard 1 from node 2 to node 4: drain"});
@@ -67,7 +67,7 @@ TEST(PlanPreview, ShowsWhatADrainWouldMoveAndWhatThatCosts) {
   EXPECT_EQ(PlannedOn(2, *preview), 0u);
   EXPECT_EQ(PlannedOn(4, *preview), 1u);
   rig.Look();
-  EXPECT_EQ(rig.directory(), before);
+  EXPECT_EQ(rig.metadata(), before);
   EXPECT_THAT(rig.orders, IsEmpty());
 }
 
@@ -79,7 +79,7 @@ TEST(PlanPreview, WhatIsShownIsWhatIsDone) {
   for (int i = 0; i < 30 && rig.Voters() != NodeNumbers{2, 3, 4}; ++i) rig.Look();
   EXPECT_TRUE(rig.Settle());
   Texts done;
-  for (const auto& [id, record] : rig.directory().operations()) {
+  for (const auto& [id, record] : rig.metadata().operations()) {
     done.push_back(ToString(record.step) + ": " + record.cause);
   }
   Texts shown = StepsOf(*preview);
@@ -94,7 +94,7 @@ TEST(PlanPreview, WhatStaysOnANodeIsToldWithItsReason) {
   ASSERT_TRUE(preview.ok()) << preview.status();
   EXPECT_THAT(preview->steps, IsEmpty());
   EXPECT_THAT(preview->shortfalls,
-              ElementsAre(sharding::Shortfall{BalancerRig::kShard, Obstacle::kNoTarget}));
+              ElementsAre(sharding::BlockedWork{BalancerRig::kShard, Obstacle::kNoTarget}));
   EXPECT_EQ(PlannedOn(2, *preview), 1u);
 }
 
@@ -177,16 +177,16 @@ std::optional<absl::StatusOr<PlanPreview>> Ask(NodeRig& rig, uint64_t node,
   return answer;
 }
 
-TEST(PlanPreview, TheNodeThatLeadsTheDirectoryAnswers) {
+TEST(PlanPreview, TheNodeThatLeadsTheMetadataAnswers) {
   NodeRig rig(7, 3, 3, [](NodeOptions& options) {
     options.replicas = 3;
     options.balance = true;
   });
   rig.StartAll();
-  ASSERT_TRUE(rig.AwaitLeader(kv::kDirectoryShard));
-  const uint64_t leader = rig.LeaderOf(kv::kDirectoryShard);
+  ASSERT_TRUE(rig.AwaitLeader(kv::kMetadataShard));
+  const uint64_t leader = rig.LeaderOf(kv::kMetadataShard);
   ASSERT_TRUE(rig.RunUntil([&] { return Ask(rig, leader, {})->ok(); }));
-  // Three replicas need three nodes: neither the shard nor the directory can go.
+  // Three replicas need three nodes: neither the shard nor the metadata shard can go.
   const auto drained = *Ask(rig, leader, {Drain(leader == 1 ? 2 : 1)});
   ASSERT_TRUE(drained.ok()) << drained.status();
   EXPECT_THAT(drained->shortfalls, SizeIs(2));
@@ -198,8 +198,8 @@ TEST(PlanPreview, TheNodeThatLeadsTheDirectoryAnswers) {
 TEST(PlanPreview, OneIsMadeAtATime) {
   NodeRig rig(8, 3);
   rig.StartAll();
-  ASSERT_TRUE(rig.AwaitLeader(kv::kDirectoryShard));
-  const uint64_t leader = rig.LeaderOf(kv::kDirectoryShard);
+  ASSERT_TRUE(rig.AwaitLeader(kv::kMetadataShard));
+  const uint64_t leader = rig.LeaderOf(kv::kMetadataShard);
   ASSERT_TRUE(rig.RunUntil([&] { return Ask(rig, leader, {})->ok(); }));
   std::vector<absl::Status> answers;
   for (int i = 0; i < 2; ++i) {

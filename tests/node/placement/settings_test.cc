@@ -9,11 +9,11 @@
 
 #include "base/random.h"
 #include "gtest/gtest.h"
-#include "kv/directory/directory.h"
+#include "kv/metadata/metadata.h"
 #include "node/api/errors.h"
 #include "node/node.h"
 #include "tests/node/node_rig.h"
-#include "tests/support/ring_halves.h"
+#include "tests/support/slot_halves.h"
 
 namespace flotilla::node {
 namespace {
@@ -33,11 +33,11 @@ void AsNewCluster(NodeOptions& options) {
   options.initial_settings = sharding::SettingsOfNewCluster(kSettingsShards, 3);
 }
 
-// Repeats the change until a leader of the directory has answered it.
+// Repeats the change until a leader of the metadata shard has answered it.
 absl::StatusOr<ClusterSettings> Configure(NodeRig& rig, const sharding::SettingsChange& change) {
-  for (int attempt = 0; attempt < 50 && rig.AwaitLeader(kv::kDirectoryShard); ++attempt) {
+  for (int attempt = 0; attempt < 50 && rig.AwaitLeader(kv::kMetadataShard); ++attempt) {
     const auto answer = std::make_shared<std::optional<absl::StatusOr<ClusterSettings>>>();
-    rig.node(rig.LeaderOf(kv::kDirectoryShard))->ChangeSettings(change, [answer](auto settings) {
+    rig.node(rig.LeaderOf(kv::kMetadataShard))->ChangeSettings(change, [answer](auto settings) {
       *answer = std::move(settings);
     });
     rig.RunUntil([] { return false; }, seconds(1));
@@ -57,7 +57,7 @@ bool AllLeaders(NodeRig& rig, uint64_t machines,
     for (const ReplicaStatus& replica : rig.node(id)->Status().replicas) {
       if (replica.raft.role != raft::Role::kLeader) continue;
       if (!check(id, replica)) return false;
-      slots += replica.arc.last.value - replica.arc.first.value + 1U;
+      slots += replica.slot_range.last.value - replica.slot_range.first.value + 1U;
     }
   }
   return slots == sharding::kSlotCount;
@@ -99,13 +99,13 @@ TEST(NodeSettings, ReplicasGoFromThreeToFiveAndBackThroughPowerCuts) {
   }
 }
 
-size_t DirectoryVoters(NodeRig& rig) {
-  const uint64_t leader = rig.LeaderOf(kv::kDirectoryShard);
+size_t MetadataVoters(NodeRig& rig) {
+  const uint64_t leader = rig.LeaderOf(kv::kMetadataShard);
   if (leader == 0) return 0;
-  return rig.node(leader)->Status().directory.replica->raft.configuration.voters.size();
+  return rig.node(leader)->Status().metadata.replica->raft.configuration.voters.size();
 }
 
-TEST(NodeSettings, TheDirectorySurvivesAsManyFailuresAsTheShardsFromVersion4On) {
+TEST(NodeSettings, TheMetadataSurvivesAsManyFailuresAsTheShardsFromVersion4On) {
   for (const uint32_t version : {3U, 4U}) {
     NodeRig rig(7, 5, 3, [version](NodeOptions& options) {
       options.replicas = 3;
@@ -117,7 +117,7 @@ TEST(NodeSettings, TheDirectorySurvivesAsManyFailuresAsTheShardsFromVersion4On) 
       ASSERT_TRUE(Configure(rig, {.replicas = replicas}).ok());
       rig.world().RunFor(seconds(30));
       ASSERT_TRUE(AllHaveVoters(rig, replicas));
-      EXPECT_EQ(DirectoryVoters(rig), version == 4 && replicas == 5 ? 5u : 3u);
+      EXPECT_EQ(MetadataVoters(rig), version == 4 && replicas == 5 ? 5u : 3u);
     }
   }
 }
@@ -130,7 +130,7 @@ TEST(NodeSettings, FewerReplicasCostTheNodesThatHaveJustDiedTheirs) {
   });
   rig.StartAll();
   rig.world().RunFor(seconds(30));
-  const uint64_t leader = rig.LeaderOf(kv::kDirectoryShard);
+  const uint64_t leader = rig.LeaderOf(kv::kMetadataShard);
   rig.PowerOff(leader % 5 + 1);
   rig.PowerOff((leader + 2) % 5 + 1);
   ASSERT_TRUE(Configure(rig, {.replicas = 3}).ok());
@@ -189,7 +189,7 @@ TEST(NodeSettings, AGrownClusterSplitsUntilEveryNodeLeadsAndRecordsWhy) {
   ASSERT_TRUE(rig.RunUntil(all_lead, seconds(180)));
   rig.RunUntil([] { return false; }, seconds(30));
   EXPECT_EQ(rig.node(1)->ShardMap().size(), 16u);
-  const auto operations = rig.node(rig.LeaderOf(kv::kDirectoryShard))->Operations().value();
+  const auto operations = rig.node(rig.LeaderOf(kv::kMetadataShard))->Operations().value();
   const auto is_explained = [](const OperationStatus& operation) {
     return operation.record.cause == "number of nodes" &&
            operation.record.reason == "fewer shards than the minimum of 2 per node";

@@ -10,10 +10,10 @@
 #include <vector>
 
 #include "base/status_macros.h"
-#include "kv/directory/directory.h"
+#include "kv/metadata/metadata.h"
 #include "node/recovery/log_time_bound.h"
 #include "tests/node/node_rig.h"
-#include "tests/support/ring_halves.h"
+#include "tests/support/slot_halves.h"
 #include <gtest/gtest.h>
 
 namespace flotilla::node {
@@ -32,7 +32,7 @@ class Tool {
  public:
   Tool(NodeRig& rig, const Ids& machines, std::vector<NodeSurvey> surveys = {})
       : random_(rig.machine(machines.front()).disk().calls()) {
-    std::vector<FolderPlace> places;
+    std::vector<DirPlace> places;
     for (const uint64_t id : machines) {
       simulation::SimMachine& machine = rig.machine(id);
       engines_.emplace_back(
@@ -308,7 +308,7 @@ TEST(OfflineRecovery, SurvivorsOnSeveralMachinesFollowOnePlan) {
   EXPECT_EQ(rig.Get(1, "k"), "only on 2");
 }
 
-TEST(OfflineRecovery, ARunThatDiesBetweenTwoFoldersIsFinishedByTheNext) {
+TEST(OfflineRecovery, ARunThatDiesBetweenTwoDirsIsFinishedByTheNext) {
   for (const uint64_t call : {1, 15}) {
     NodeRig rig(8, 5, 5, [](NodeOptions& options) { options.replicas = 5; });
     StartAndAwait(rig, {1, 2, 3, 4, 5});
@@ -321,7 +321,7 @@ TEST(OfflineRecovery, ARunThatDiesBetweenTwoFoldersIsFinishedByTheNext) {
       ASSERT_FALSE(tool.Apply().ok());
     }
     rig.machine(2).disk().Crash(simulation::CrashModel::LoseAllUnsynced());
-    // The second folder is either still unmarked, or the only one that is unfinished.
+    // The second directory is either still unmarked, or the only one that is unfinished.
     EXPECT_EQ(rig.machine(1).disk().Peek("/data/RECOVERED").empty(), call == 1);
     ASSERT_EQ(Tool(rig, {2, 1}).Apply(), absl::OkStatus());
     StartAndAwait(rig, {1, 2});
@@ -329,8 +329,8 @@ TEST(OfflineRecovery, ARunThatDiesBetweenTwoFoldersIsFinishedByTheNext) {
   }
 }
 
-TEST(OfflineRecovery, TheDirectoryAcceptsAChildThatIsMadeOfAParentFromBeforeTheSplit) {
-  // Shard 3 is on nodes 3, 4 and 5, and the directory on nodes 1, 2 and 3.
+TEST(OfflineRecovery, TheMetadataAcceptsAChildThatIsMadeOfAParentFromBeforeTheSplit) {
+  // Shard 3 is on nodes 3, 4 and 5, and the metadata shard on nodes 1, 2 and 3.
   NodeRig rig(9, 5, 5, [](NodeOptions& options) {
     options.initial_shards = 3;
     options.replicas = 3;
@@ -371,7 +371,7 @@ TEST(OfflineRecovery, AShardThatOnlyADamagedReplicaKnewStaysGoneWhenThatIsReadab
   PowerOffAll(rig);
   simulation::SimDisk& disk = rig.machine(1).disk();
   ASSERT_TRUE(disk.Rename("/data/shards", "/away").ok());
-  ASSERT_TRUE(disk.CreateFolder("/data/shards").ok());
+  ASSERT_TRUE(disk.CreateDir("/data/shards").ok());
   ASSERT_TRUE(Tool(rig, {1}).Apply().ok());
   ASSERT_TRUE(disk.Rename("/away/100", "/data/shards/100").ok());
   StartAndAwait(rig, {1});
@@ -388,7 +388,7 @@ TEST(OfflineRecovery, ANodeWithoutReplicasBeginsEverythingEmpty) {
   ASSERT_TRUE(Tool(rig, {4}).Apply().ok());
   StartAndAwait(rig, {4});
   EXPECT_GT(rig.Put(4, "k", "v").result.version, kRecoveryLeap);
-  EXPECT_TRUE(rig.RunUntil([&] { return rig.node(4)->Status().directory.map_version > 0; }));
+  EXPECT_TRUE(rig.RunUntil([&] { return rig.node(4)->Status().metadata.map_version > 0; }));
 }
 
 TEST(OfflineRecovery, ASecondRecoveryFollowsTheFirst) {

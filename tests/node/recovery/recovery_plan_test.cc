@@ -5,7 +5,7 @@
 #include <utility>
 #include <vector>
 
-#include "kv/directory/directory.h"
+#include "kv/metadata/metadata.h"
 #include "node/state/recovery_marks.h"
 #include "tests/support/golden_file.h"
 #include <gtest/gtest.h>
@@ -38,7 +38,7 @@ class RecoveryPlanTest : public testing::Test {
         .try_emplace(node, NodeSurvey{.node = NodeId(node),
                                       .incarnation = Incarnation(node),
                                       .cluster = ClusterId(0xc1),
-                                      .founding_shards = 1})
+                                      .bootstrap_shards = 1})
         .first->second;
   }
 
@@ -63,14 +63,15 @@ class RecoveryPlanTest : public testing::Test {
   }
   RecoveryPlan Plan() const { return PlanRecovery(Surveys()).value(); }
 
-  // "1:0-99 from 1@7, 2:100-16383 kept", without the directory.
+  // "1:0-99 from 1@7, 2:100-16383 kept", without the metadata shard.
   std::string Ring() const {
     std::string text;
     for (const ShardPlan& shard : Plan().shards) {
       const ShardDescriptor& own = shard.descriptor;
-      if (own.shard == kv::kDirectoryShard) continue;
+      if (own.shard == kv::kMetadataShard) continue;
       text += (text.empty() ? "" : ", ") + ToString(own.shard) + ":" +
-              std::to_string(own.arc.first.value) + "-" + std::to_string(own.arc.last.value);
+              std::to_string(own.slot_range.first.value) + "-" +
+              std::to_string(own.slot_range.last.value);
       if (shard.fate == Fate::kRevived) {
         text += " from " + ToString(shard.from.descriptor.shard) + "@" + ToString(shard.from.last);
       } else {
@@ -152,7 +153,7 @@ TEST_F(RecoveryPlanTest, AParentThatMissedASplitYieldsTheSlotsOfTheLivingChild) 
   EXPECT_GT(Plan().shards.front().descriptor.version, 3);
 }
 
-TEST_F(RecoveryPlanTest, ALostChildThatTheDirectoryKnowsComesFromItsParent) {
+TEST_F(RecoveryPlanTest, ALostChildThatTheMetadataKnowsComesFromItsParent) {
   Holds(1, {1, 2, 3}, 5);
   Survivor(1).mentioned = {{.descriptor = Shard(7, 100, kLast, 2)}};
   EXPECT_EQ(Ring(), "1:0-99 from 1@5, 7:100-16383 from 1@5");
@@ -181,10 +182,19 @@ TEST_F(RecoveryPlanTest, AKeptParentMakesTheChildThatItOwes) {
   EXPECT_EQ(Ring(), "1:0-99 kept, 7:100-16383 kept");
 }
 
-TEST_F(RecoveryPlanTest, SlotsThatNobodyHasBeginEmptyAndTheDirectoryIsNoSourceOfRows) {
+TEST_F(RecoveryPlanTest, AnOwedChildIsRevivedIfDamageCostsItTheMajority) {
+  Holds(1, {1, 2, 3}, 9).owed_children = {ShardId(7)};
+  Holds(2, {1, 2, 3}, 8, Shard(1, 0, 99, 2));
+  Survivor(2).mentioned = {{.descriptor = Shard(7, 100, kLast, 2)}};
+  EXPECT_EQ(Ring(), "1:0-99 kept, 7:100-16383 kept");
+  Survivor(2).replicas[ShardId(7)] = {.replica = ReplicaId(2), .damage = "a table is unreadable"};
+  EXPECT_EQ(Ring(), "1:0-99 kept, 7:100-16383 from 1@9");
+}
+
+TEST_F(RecoveryPlanTest, SlotsThatNobodyHasBeginEmptyAndTheMetadataIsNoSourceOfRows) {
   Holds(1, {1}, 9, Shard(1, 0, 8191, 1));
-  Holds(1, {1}, 9, Shard(kv::kDirectoryShard.value(), 0, kLast, 1));
-  Survivor(1).founding_shards = 2;
+  Holds(1, {1}, 9, Shard(kv::kMetadataShard.value(), 0, kLast, 1));
+  Survivor(1).bootstrap_shards = 2;
   EXPECT_EQ(Ring(), "1:0-8191 kept, 2:8192-16383 empty");
 }
 

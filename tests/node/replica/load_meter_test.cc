@@ -1,5 +1,6 @@
-#include "node/replica/load_meter.h"
+#include "node/replica/serving/load_meter.h"
 
+#include "base/field_codec.h"
 #include "gtest/gtest.h"
 
 namespace flotilla::node {
@@ -42,7 +43,7 @@ TEST_F(LoadMeterTest, TellsTheLastWindowAndCountsWindows) {
   EXPECT_EQ(reading.sample, LoadSample());
 }
 
-TEST_F(LoadMeterTest, BeginsAnewWithATermOrAnArc) {
+TEST_F(LoadMeterTest, BeginsAnewWithATermOrASlotRange) {
   Begin(kLeaderTerm);
   Serve(7, 20);
   EndWindow(kLeaderTerm);
@@ -112,9 +113,11 @@ TEST(LoadMeter, LooksAtNoRequestWhereNobodyAsks) {
 TEST(LoadSample, ComesBackOrIsRefused) {
   const LoadSample sample{.picked = 30, .slots = {{Slot{0}, 3}, {Slot{16383}, 20}}};
   std::string bytes;
-  PutLoadSample(bytes, sample);
+  FieldWriter{bytes}(sample);
   Decoder in(bytes);
-  EXPECT_EQ(TakeLoadSample(in), sample);
+  LoadSample read;
+  FieldReader{in}(read);
+  EXPECT_EQ(read, sample);
   EXPECT_TRUE(in.Finish("sample").ok());
   const std::vector<LoadSample> wrong{{.picked = LoadSample::kMaxPicked + 1, .slots = {}},
                                       {.picked = 3, .slots = {{Slot{1}, 2}, {Slot{2}, 2}}},
@@ -124,9 +127,10 @@ TEST(LoadSample, ComesBackOrIsRefused) {
                                       {.picked = 3, .slots = {{Slot{sharding::kSlotCount}, 1}}}};
   for (const LoadSample& refused : wrong) {
     bytes.clear();
-    PutLoadSample(bytes, refused);
+    FieldWriter{bytes}(refused);
     Decoder reader(bytes);
-    EXPECT_EQ(TakeLoadSample(reader), LoadSample());
+    read = {};
+    FieldReader{reader}(read);
     EXPECT_FALSE(reader.ok());
   }
 }

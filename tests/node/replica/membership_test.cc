@@ -6,11 +6,11 @@
 #include <utility>
 #include <vector>
 
-#include "kv/directory/directory.h"
+#include "kv/metadata/metadata.h"
 #include "node/node.h"
 #include "tests/node/node_rig.h"
 #include "tests/node/replica/snapshot_rig.h"
-#include "tests/support/ring_halves.h"
+#include "tests/support/slot_halves.h"
 #include <gtest/gtest.h>
 
 namespace flotilla::node {
@@ -50,11 +50,11 @@ void ComeAsNode4(NodeOptions& options) {
   if (options.node == NodeId(5)) options.node = NodeId(4);
 }
 
-// Whether all founders know node 4 from the directory.
+// Whether all initial nodes know node 4 from the metadata shard.
 bool Node4IsListed(NodeRig& rig) {
-  const std::vector<uint64_t> founders = {1, 2, 3};
-  return std::all_of(founders.begin(), founders.end(), [&](uint64_t id) {
-    const std::vector<sharding::NodeRecord> nodes = rig.node(id)->Status().directory.nodes;
+  const std::vector<uint64_t> initial_nodes = {1, 2, 3};
+  return std::all_of(initial_nodes.begin(), initial_nodes.end(), [&](uint64_t id) {
+    const std::vector<sharding::NodeRecord> nodes = rig.node(id)->Status().metadata.nodes;
     return std::any_of(nodes.begin(), nodes.end(),
                        [](const auto& record) { return record.node == NodeId(4); });
   });
@@ -80,7 +80,7 @@ TEST(Membership, AnotherMachineUnderANodesIdGetsNoneOfItsTraffic) {
   EXPECT_NE(detail.find("node id that was never used"), std::string::npos) << detail;
 }
 
-// After a restart nodes take whoever comes first, until they have heard of the directory.
+// After a restart nodes take whoever comes first, until they have heard of the metadata shard.
 TEST(Membership, NoReplicaIsMadeForADiskThatIsNotTheNodes) {
   NodeRig rig(9, 5, 3, ComeAsNode4);
   for (const uint64_t id : {1, 2, 3, 4}) rig.Start(id);
@@ -328,10 +328,10 @@ TEST(Membership, ALearnerThatDoesNotAnswerIsNotMadeAVoter) {
 TEST(Membership, NoHealthyReplicaIsRemovedBesideOneThatHasFailed) {
   NodeRig rig(23);
   rig.StartAll();
-  ASSERT_TRUE(rig.AwaitLeader() && rig.AwaitLeader(kv::kDirectoryShard));
+  ASSERT_TRUE(rig.AwaitLeader() && rig.AwaitLeader(kv::kMetadataShard));
   std::vector<uint64_t> followers{1, 2, 3};
   std::erase(followers, rig.LeaderOf());
-  if (followers[0] == rig.LeaderOf(kv::kDirectoryShard)) std::swap(followers[0], followers[1]);
+  if (followers[0] == rig.LeaderOf(kv::kMetadataShard)) std::swap(followers[0], followers[1]);
   const auto [failed, healthy] = std::pair(followers[0], followers[1]);
   rig.FailEngines(failed, absl::UnavailableError("a compaction found no space"));
   ASSERT_TRUE(rig.Put(rig.LeaderOf(), "k", "v").error.ok());
@@ -346,7 +346,7 @@ TEST(Membership, NoHealthyReplicaIsRemovedBesideOneThatHasFailed) {
   EXPECT_TRUE(absl::IsUnavailable(*changed)) << *changed;
   const auto ask = [&](uint64_t node) {
     std::optional<absl::Status> answer;
-    rig.node(rig.LeaderOf(kv::kDirectoryShard))
+    rig.node(rig.LeaderOf(kv::kMetadataShard))
         ->BeginOperation(sharding::RemoveReplica{ShardId(1), NodeId(node)},
                          [&](const auto& begun) { answer = begun.status(); });
     EXPECT_TRUE(rig.RunUntil([&] { return answer.has_value(); }));
@@ -366,11 +366,11 @@ TEST(Membership, NoHealthyReplicaIsRemovedBesideOneThatHasFailed) {
 TEST(Membership, ACancelledOperationEndsSoon) {
   NodeRig rig(24);
   rig.StartAll();
-  ASSERT_TRUE(rig.AwaitLeader() && rig.AwaitLeader(kv::kDirectoryShard));
+  ASSERT_TRUE(rig.AwaitLeader() && rig.AwaitLeader(kv::kMetadataShard));
   rig.world().RunFor(std::chrono::seconds(10));
-  Node& directory = *rig.node(rig.LeaderOf(kv::kDirectoryShard));
+  Node& metadata = *rig.node(rig.LeaderOf(kv::kMetadataShard));
   const auto state = [&](kv::OperationId id) {
-    const auto operations = directory.Operations();
+    const auto operations = metadata.Operations();
     for (const OperationStatus& operation : *operations) {
       if (operation.record.id == id) return operation.record.state;
     }
@@ -381,10 +381,10 @@ TEST(Membership, ACancelledOperationEndsSoon) {
       sharding::SplitShard{ShardId(1), tests::kMiddle}};
   for (const sharding::Step& step : steps) {
     std::optional<kv::OperationId> begun;
-    directory.BeginOperation(step, [&](const auto& id) {
+    metadata.BeginOperation(step, [&](const auto& id) {
       ASSERT_TRUE(id.ok()) << id.status();
       begun = *id;
-      directory.CancelOperation(*id, [](const absl::Status& status) { EXPECT_TRUE(status.ok()); });
+      metadata.CancelOperation(*id, [](const absl::Status& status) { EXPECT_TRUE(status.ok()); });
     });
     ASSERT_TRUE(rig.RunUntil([&] { return begun.has_value(); }));
     const Duration asked = rig.world().now();

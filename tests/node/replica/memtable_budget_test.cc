@@ -1,4 +1,4 @@
-#include "node/replica/memtable_budget.h"
+#include "node/replica/log/memtable_budget.h"
 
 #include <algorithm>
 #include <set>

@@ -1,4 +1,4 @@
-#include "node/replica/repairs.h"
+#include "node/replica/members/repairs.h"
 
 #include <gtest/gtest.h>
 

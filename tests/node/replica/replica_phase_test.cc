@@ -1,4 +1,4 @@
-#include "node/replica/replica_phase.h"
+#include "node/replica/shared/replica_phase.h"
 
 #include <gtest/gtest.h>
 

@@ -1,6 +1,6 @@
 // What becomes of a replica whose engine fails: what may pass is tried again, and nobody is asked
 // to replace a replica that has lost nothing.
-#include "node/replica/replica_reopen.h"
+#include "node/replica/start/replica_reopen.h"
 
 #include <algorithm>
 
@@ -15,8 +15,8 @@ ReplicaStatus ReplicaOf(NodeRig& rig, uint64_t id) {
   return status.replicas.empty() ? ReplicaStatus() : status.replicas[0];
 }
 
-// Nobody has removed a founder from the configuration, not even for a while.
-bool AllFoundersVote(NodeRig& rig) {
+// Nobody has removed an initial node from the configuration, not even for a while.
+bool AllInitialNodesVote(NodeRig& rig) {
   const raft::Configuration configuration = ReplicaOf(rig, rig.LeaderOf()).raft.configuration;
   return configuration.voters.size() == 3 && configuration.next_replica_id == ReplicaId(4);
 }
@@ -60,7 +60,7 @@ TEST(ReplicaReopen, ServiceResumesAfterTwoEnginesFailed) {
     EXPECT_EQ(rig.Get(id, "k49"), "v");
     EXPECT_EQ(rig.Get(id, "after"), "w");
   }
-  EXPECT_TRUE(AllFoundersVote(rig));
+  EXPECT_TRUE(AllInitialNodesVote(rig));
 }
 
 TEST(ReplicaReopen, WhatAFailedEngineWasGivenIsAppliedOnce) {
@@ -98,7 +98,7 @@ TEST(ReplicaReopen, AnErrorAtTheStartThatPassesCostsNoReplica) {
   ASSERT_TRUE(rig.Put(rig.LeaderOf(), "k", "w").error.ok());
   rig.world().RunFor(std::chrono::minutes(2));
   EXPECT_TRUE(ReplicaOf(rig, node).failed);
-  EXPECT_TRUE(AllFoundersVote(rig));
+  EXPECT_TRUE(AllInitialNodesVote(rig));
 
   rig.FailEngines(node, absl::OkStatus());
   ASSERT_TRUE(rig.RunUntil([&] { return rig.node(node)->Ready() && rig.Converged(); },
@@ -147,7 +147,7 @@ TEST(ReplicaReopen, AStateOfANewerFormatIsLeftAlone) {
   rig.world().RunFor(std::chrono::minutes(1));
   EXPECT_TRUE(ReplicaOf(rig, node).failed);
   EXPECT_EQ(ReplicaOf(rig, node).failure, "format 2");
-  EXPECT_TRUE(AllFoundersVote(rig));
+  EXPECT_TRUE(AllInitialNodesVote(rig));
 }
 
 }  // namespace

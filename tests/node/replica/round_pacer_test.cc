@@ -1,4 +1,4 @@
-#include "node/replica/round_pacer.h"
+#include "node/replica/shared/round_pacer.h"
 
 #include <vector>
 

@@ -16,15 +16,15 @@ void TinyLog(NodeOptions& options) {
   options.snapshot_window_chunks = 2;
 }
 
-std::vector<std::string> ShardFolders(NodeRig& rig, uint64_t id) {
+std::vector<std::string> ShardDirs(NodeRig& rig, uint64_t id) {
   return rig.machine(id).disk().List("/data/shards/1").value();
 }
 
 size_t Checkpoints(NodeRig& rig, uint64_t id) {
-  const std::vector<std::string> folders = ShardFolders(rig, id);
-  return static_cast<size_t>(
-      std::count_if(folders.begin(), folders.end(),
-                    [](const std::string& name) { return name.starts_with("checkpoint-"); }));
+  const std::vector<std::string> dirs = ShardDirs(rig, id);
+  return static_cast<size_t>(std::count_if(dirs.begin(), dirs.end(), [](const std::string& name) {
+    return name.starts_with("checkpoint-");
+  }));
 }
 
 uint64_t LeaveAFollowerBehind(NodeRig& rig) {

@@ -17,8 +17,8 @@ namespace flotilla::node {
 // Little fits into the log, and chunks are small.
 void TinyLog(NodeOptions& options);
 
-// The name of every folder that the node has of shard 1.
-std::vector<std::string> ShardFolders(NodeRig& rig, uint64_t id);
+// The name of every directory that the node has of shard 1.
+std::vector<std::string> ShardDirs(NodeRig& rig, uint64_t id);
 size_t Checkpoints(NodeRig& rig, uint64_t id);
 inline bool HasCheckpoint(NodeRig& rig, uint64_t id) { return Checkpoints(rig, id) > 0; }
 

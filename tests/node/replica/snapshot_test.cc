@@ -67,9 +67,9 @@ TEST(Snapshot, ASnapshotBeginsAgainWhenItsReceiverIsRestarted) {
     NodeRig rig(8, 3, 3, TinyLog);
     const uint64_t follower = LeaveAFollowerBehind(rig);
     rig.network().SetAllLinks({.delay_mean = std::chrono::milliseconds(5)});
-    const size_t generations = ShardFolders(rig, follower).size();
+    const size_t generations = ShardDirs(rig, follower).size();
     rig.Start(follower);
-    ASSERT_TRUE(rig.RunUntil([&] { return ShardFolders(rig, follower).size() > generations; }));
+    ASSERT_TRUE(rig.RunUntil([&] { return ShardDirs(rig, follower).size() > generations; }));
     rig.world().RunFor(std::chrono::milliseconds(ms));
     rig.Kill(follower);
     rig.Start(follower);
@@ -139,24 +139,24 @@ TEST(Snapshot, ACheckpointOfAReplicaThatIsRemovedMeanwhileLeavesNothing) {
 TEST(Snapshot, AReceivedSnapshotThatIsNotInstalledLeavesNothing) {
   NodeRig rig(8, 3, 3, TinyLog);
   const uint64_t follower = LeaveAFollowerBehind(rig);
-  const size_t generations = ShardFolders(rig, follower).size();
+  const size_t generations = ShardDirs(rig, follower).size();
   rig.Start(follower);
-  ASSERT_TRUE(rig.RunUntil([&] { return ShardFolders(rig, follower).size() > generations; }));
+  ASSERT_TRUE(rig.RunUntil([&] { return ShardDirs(rig, follower).size() > generations; }));
   // The next leader offers a snapshot of its own.
   rig.Kill(rig.LeaderOf());
   ASSERT_TRUE(rig.AwaitLeader());
   ASSERT_TRUE(rig.RunUntil([&] { return rig.Converged(); }));
   rig.world().RunFor(std::chrono::seconds(1));
-  EXPECT_EQ(ShardFolders(rig, follower).size(), 1u);
+  EXPECT_EQ(ShardDirs(rig, follower).size(), 1u);
 }
 
 TEST(Snapshot, ASnapshotThatCannotBeInstalledLeavesNothing) {
   NodeRig rig(8, 3, 3, TinyLog);
   const uint64_t follower = LeaveAFollowerBehind(rig);
-  const size_t generations = ShardFolders(rig, follower).size();
+  const size_t generations = ShardDirs(rig, follower).size();
   rig.Start(follower);
   simulation::SimDisk& disk = rig.machine(follower).disk();
-  ASSERT_TRUE(rig.RunUntil([&] { return ShardFolders(rig, follower).size() > generations; }));
+  ASSERT_TRUE(rig.RunUntil([&] { return ShardDirs(rig, follower).size() > generations; }));
   // The fault must hit the snapshot. A failed write to the log would stop the node.
   disk.WatchWrites([&disk](const std::string& path, uint64_t, std::string_view) {
     if (path.starts_with("/data/shards/1/") && disk.counts().write_errors == 0)
@@ -165,7 +165,7 @@ TEST(Snapshot, ASnapshotThatCannotBeInstalledLeavesNothing) {
   ASSERT_TRUE(rig.RunUntil([&] { return rig.Converged(); }));
   EXPECT_EQ(disk.counts().write_errors, 1u);
   rig.world().RunFor(std::chrono::seconds(1));
-  EXPECT_EQ(ShardFolders(rig, follower).size(), 1u);
+  EXPECT_EQ(ShardDirs(rig, follower).size(), 1u);
 }
 }  // namespace
 }  // namespace flotilla::node

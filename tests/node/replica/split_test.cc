@@ -7,7 +7,7 @@
 #include "gtest/gtest.h"
 #include "node/node.h"
 #include "tests/node/node_rig.h"
-#include "tests/support/ring_halves.h"
+#include "tests/support/slot_halves.h"
 
 namespace flotilla::node {
 namespace {
@@ -79,9 +79,10 @@ TEST(NodeSplit, BothHalvesServeOnAllMembers) {
   for (uint64_t id = 1; id <= 3; ++id) {
     EXPECT_EQ(rig.Get(id, Lower(7)), "low");
     EXPECT_EQ(rig.Get(id, Upper(7)), "up");
-    EXPECT_EQ(StatusOf(rig, id, kChild)->arc, (sharding::Arc{kMiddle, sharding::Slot{16383}}));
-    EXPECT_EQ(StatusOf(rig, id, kParent)->arc,
-              (sharding::Arc{sharding::Slot{0}, sharding::Slot{8191}}));
+    EXPECT_EQ(StatusOf(rig, id, kChild)->slot_range,
+              (sharding::SlotRange{kMiddle, sharding::Slot{16383}}));
+    EXPECT_EQ(StatusOf(rig, id, kParent)->slot_range,
+              (sharding::SlotRange{sharding::Slot{0}, sharding::Slot{8191}}));
   }
   EXPECT_TRUE(PutAt(rig, kChild, Upper(), "new").error.ok());
   EXPECT_TRUE(PutAt(rig, kParent, Lower(), "new").error.ok());

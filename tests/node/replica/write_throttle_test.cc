@@ -1,4 +1,4 @@
-#include "node/replica/write_throttle.h"
+#include "node/replica/serving/write_throttle.h"
 
 #include <chrono>
 #include <cstdint>

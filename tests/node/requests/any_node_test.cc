@@ -47,7 +47,7 @@ TEST_F(AnyNode, FindsTheNextLeader) {
   EXPECT_EQ(rig_.Get(kGuest, "k"), "w");
 }
 
-TEST_F(AnyNode, FindsALeaderOfWhichTheDirectoryHasNotHeard) {
+TEST_F(AnyNode, FindsALeaderOfWhichTheMetadataHasNotHeard) {
   const uint64_t leader = rig_.LeaderOf();
   const uint64_t next = leader % 3 + 1;
   absl::Status moved = absl::UnknownError("not yet");

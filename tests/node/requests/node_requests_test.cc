@@ -270,15 +270,15 @@ TEST_F(RangesOfSeveralShards, AreAnsweredSlotsBySlots) {
   size_t rows = 0;
   int pages = 0;
   while (next < sharding::kSlotCount) {
-    const sharding::Arc slots{sharding::Slot{static_cast<uint16_t>(next)},
-                              sharding::Slot{sharding::kSlotCount - 1}};
+    const sharding::SlotRange slots{sharding::Slot{static_cast<uint16_t>(next)},
+                                    sharding::Slot{sharding::kSlotCount - 1}};
     const ReadReply page = rig_.Read(1, {.operation = kv::ScanPage{.slots = slots}});
     ASSERT_TRUE(page.error.ok());
-    ASSERT_TRUE(page.result.arc.has_value());
-    ASSERT_EQ(page.result.arc->first.value, next);
+    ASSERT_TRUE(page.result.slot_range.has_value());
+    ASSERT_EQ(page.result.slot_range->first.value, next);
     rows += page.result.rows.size();
     ++pages;
-    next = page.result.arc->last.value + 1U;
+    next = page.result.slot_range->last.value + 1U;
   }
   EXPECT_EQ(rows, 20u);
   EXPECT_EQ(pages, 4);

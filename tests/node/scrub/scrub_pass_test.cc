@@ -103,7 +103,7 @@ TEST(ScrubPass, CopiesOfDifferentReplicasAreSeveralWitnesses) {
               ElementsAre(MemberOn(5)));
 }
 
-TEST(ScrubPass, AReplicaOfUnknownDescentIsNoWitness) {
+TEST(ScrubPass, AReplicaOfUnknownCopyHistoryIsNoWitness) {
   EXPECT_THAT(OutvotedAfter({"aab"}, {{1, std::nullopt}}), IsEmpty());
   EXPECT_THAT(OutvotedAfter({"aab"}, {{3, std::nullopt}}), ElementsAre(MemberOn(3)));
 }
@@ -140,14 +140,14 @@ TEST(ScrubPass, ARemovalDoesNotMakeAPassUnanimous) {
   }
 }
 
-TEST(Descent, AChainOfCopiesIsBounded) {
+TEST(CopyHistory, AChainOfCopiesIsBounded) {
   Ancestors ancestors = CopyOf({});
   for (uint64_t source = 1; source <= 64; ++source) {
     ancestors = AncestorsOfCopy(ReplicaId(source), ancestors);
   }
-  const Descent longest{.ancestors = ancestors, .copied_at = LogIndex(5)};
+  const CopyHistory longest{.ancestors = ancestors, .copied_at = LogIndex(5)};
   EXPECT_EQ(ancestors.value().size(), 64u);
-  EXPECT_EQ(DecodeDescent(EncodeDescent(longest), LogIndex(9)), longest);
+  EXPECT_EQ(DecodeCopyHistory(EncodeCopyHistory(longest), LogIndex(9)), longest);
   EXPECT_EQ(AncestorsOfCopy(ReplicaId(65), ancestors), std::nullopt);
   EXPECT_EQ(AncestorsOfCopy(ReplicaId(1), std::nullopt), std::nullopt);
 }
@@ -235,20 +235,20 @@ TEST(ScrubSchedule, RepetitionsComeLaterEachTime) {
   }
 }
 
-TEST(GoldenFormats, Descent) {
-  const Descent descent{.ancestors = CopyOf({2, 5}), .copied_at = LogIndex(300)};
+TEST(GoldenFormats, CopyHistory) {
+  const CopyHistory copy_history{.ancestors = CopyOf({2, 5}), .copied_at = LogIndex(300)};
   const std::string golden = tests::ReadGoldenFile("scrub/descent.hex");
-  EXPECT_EQ(tests::ToHex(EncodeDescent(descent)), tests::ToHex(golden));
-  EXPECT_EQ(DecodeDescent(golden, LogIndex(400)), descent);
+  EXPECT_EQ(tests::ToHex(EncodeCopyHistory(copy_history)), tests::ToHex(golden));
+  EXPECT_EQ(DecodeCopyHistory(golden, LogIndex(400)), copy_history);
 
-  const Descent unknown{.copied_at = LogIndex(400)};
-  EXPECT_EQ(EncodeDescent(unknown), "");
+  const CopyHistory unknown{.copied_at = LogIndex(400)};
+  EXPECT_EQ(EncodeCopyHistory(unknown), "");
   for (size_t size = 0; size < golden.size(); ++size) {
-    EXPECT_EQ(DecodeDescent(golden.substr(0, size), LogIndex(400)), unknown);
+    EXPECT_EQ(DecodeCopyHistory(golden.substr(0, size), LogIndex(400)), unknown);
   }
 }
 
-TEST(GoldenFormats, MessagesWithDescent) {
+TEST(GoldenFormats, MessagesWithCopyHistory) {
   const raft::Member member{NodeId(2), ReplicaId(3)};
   const SnapshotOffer offer{9,          {NodeId(1), ReplicaId(1)}, member, Term(5), "m", ShardId(7),
                             CopyOf({1})};

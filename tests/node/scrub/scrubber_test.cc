@@ -121,7 +121,7 @@ class Scrub : public ::testing::Test {
     ASSERT_TRUE(rig_->RunUntil([&] { return rig_->Converged(); }));
   }
 
-  // Each interval also has a pass over the directory.
+  // Each interval also has a pass over the metadata shard.
   void AwaitPasses(int count) {
     const int wanted = Logged("scrub_finished") + 2 * count + 1;
     ASSERT_TRUE(rig_->RunUntil([&] { return Logged("scrub_finished") >= wanted; }, minutes(5)));
@@ -348,7 +348,7 @@ TEST_F(Scrub, CopiesOfOneReplicaAreIndependentOnceAllHaveAgreed) {
   ExpectOnlyReplaced(damaged);
 }
 
-TEST_F(Scrub, NobodyIsOutvotedBeforeTheClusterVersionKnowsDescent) {
+TEST_F(Scrub, NobodyIsOutvotedBeforeTheClusterVersionKnowsCopyHistory) {
   version_ = kv::kVersionWithScrubbing;
   Start();
   AwaitPasses(1);
@@ -363,7 +363,7 @@ TEST_F(Scrub, ReplicasOfAnOlderVersionAreWitnessesOnceAllHaveAgreed) {
   RestartAll(/*compares=*/true);
   const uint64_t damaged = Follower();
   Tamper(damaged, Key(9), "wrong");
-  // The node refuses until it has heard from the directory.
+  // The node refuses until it has heard from the metadata shard.
   for (int tries = 0; Logged("cluster_version_raised") < 3; ++tries) {
     ASSERT_LT(tries, 20);
     rig_->node(Leader())->UpgradeCluster(UpgradeMode::kRaise, [](const auto&) {});

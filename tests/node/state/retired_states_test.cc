@@ -21,7 +21,7 @@ class RetiredStatesTest : public ::testing::Test {
     machine_.Start([this] { retired_.reset(); });
     retired_ =
         std::make_unique<RetiredStates>(machine_.disk(), machine_.sequences(), machine_.executor());
-    EXPECT_TRUE(machine_.disk().CreateFolder("/state").ok());
+    EXPECT_TRUE(machine_.disk().CreateDir("/state").ok());
   }
   ~RetiredStatesTest() override { machine_.Kill(); }
 
@@ -33,7 +33,7 @@ class RetiredStatesTest : public ::testing::Test {
     retired_->Tick();
     rig_.world().RunFor(milliseconds(100));
   }
-  bool HasFolder() { return machine_.disk().Exists("/state").value(); }
+  bool HasDir() { return machine_.disk().Exists("/state").value(); }
 
   NodeRig rig_{8};
   simulation::SimMachine& machine_ = rig_.machine(1);
@@ -53,24 +53,24 @@ TEST_F(RetiredStatesTest, WhatIsStillSharedIsClosedLater) {
   EXPECT_FALSE(retired_->IsOpen("/state"));
 }
 
-TEST_F(RetiredStatesTest, AFolderGoesWhenNothingInItIsOpen) {
+TEST_F(RetiredStatesTest, ADirGoesWhenNothingInItIsOpen) {
   std::shared_ptr<void> state = NewState();
   retired_->Close("/state", state);
-  retired_->RemoveFolder("/state");
+  retired_->RemoveDir("/state");
   Tick();
-  EXPECT_TRUE(HasFolder());
+  EXPECT_TRUE(HasDir());
   state.reset();
   Tick();
-  EXPECT_FALSE(HasFolder());
+  EXPECT_FALSE(HasDir());
 }
 
-TEST_F(RetiredStatesTest, AFolderOfWhichNothingIsKnownGoesAtOnce) {
-  retired_->RemoveFolder("/state");
+TEST_F(RetiredStatesTest, ADirOfWhichNothingIsKnownGoesAtOnce) {
+  retired_->RemoveDir("/state");
   rig_.world().RunFor(milliseconds(100));
-  EXPECT_FALSE(HasFolder());
+  EXPECT_FALSE(HasDir());
 }
 
-TEST_F(RetiredStatesTest, AFolderIsOpenWhileOneBelowItIs) {
+TEST_F(RetiredStatesTest, ADirIsOpenWhileOneBelowItIs) {
   retired_->Close("/state/7", NewState());
   EXPECT_TRUE(retired_->IsOpen("/state"));
   EXPECT_FALSE(retired_->IsOpen("/state/70"));
@@ -85,10 +85,10 @@ TEST(RetiredReplica, AStateThatASnapshotReplacedStaysWhileItIsRead) {
   rig.Read(follower, {.operation = kv::Get{.key = "k0"}}, ReadLevel::kStale, milliseconds(1));
   ASSERT_TRUE(rig.RunUntil([&] { return rig.Converged(); }));
   rig.world().RunFor(seconds(1));
-  EXPECT_EQ(ShardFolders(rig, follower).size(), 2u);
+  EXPECT_EQ(ShardDirs(rig, follower).size(), 2u);
   rig.sequences(follower).Release(SequenceSource::Use::kRead);
   rig.world().RunFor(seconds(1));
-  EXPECT_EQ(ShardFolders(rig, follower).size(), 1u);
+  EXPECT_EQ(ShardDirs(rig, follower).size(), 1u);
 }
 
 }  // namespace

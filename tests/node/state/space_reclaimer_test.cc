@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "node/node.h"
-#include "node/replica/shard_splitter.h"
+#include "node/state/sweep_pace.h"
 #include "tests/node/failing_engine.h"
 #include "tests/node/replica/snapshot_rig.h"
 #include "tests/support/map_engine.h"

@@ -1,5 +1,5 @@
 // Waiting, fairness and clean-up of transactions and snapshot reads, on three nodes with four
-// shards. The simulator's transactions world checks their answers under faults.
+// shards. The simulator's store world checks their answers under faults.
 #include <algorithm>
 #include <chrono>
 #include <cstdint>
@@ -110,7 +110,7 @@ class NodeTransactions : public testing::Test {
 
   ReadReply OpenSnapshot() { return rig_.Read(1, {.operation = kv::OpenSnapshot{{{"", ""}}}}); }
   ReadReply ReadView(uint64_t node, const kv::ReadResult& opened, size_t shard) {
-    const kv::ScanView scan{opened.count, {.slots = opened.view_arcs.at(shard)}};
+    const kv::ScanView scan{opened.count, {.slots = opened.view_slot_ranges.at(shard)}};
     return rig_.Read(node, {.operation = scan}, ReadLevel::kStale);
   }
 
@@ -246,7 +246,7 @@ TEST_F(NodeTransactions, AViewSurvivesANodeAndLastsWhileItIsRead) {
   // No node has the views of the other shards.
   EXPECT_EQ(ReadView(3, opened, 1).result.rows.size(), 1U);
   EXPECT_EQ(ReadView(3, opened, 2).error.reason, Reason::kSnapshotLost);
-  rig_.Write(1, {.operation = kv::DropView{opened.view_arcs[1].first, opened.count}});
+  rig_.Write(1, {.operation = kv::DropView{opened.view_slot_ranges[1].first, opened.count}});
   ASSERT_TRUE(rig_.RunUntil([this] { return rig_.Converged(); }));
   Pass(std::chrono::seconds(1));
   EXPECT_EQ(ReadView(1, opened, 1).error.reason, Reason::kSnapshotLost);
@@ -272,8 +272,8 @@ TEST_F(NodeTransactions, AnOldViewSurvivesRollingRestartsAndLeavesNoFiles) {
   }
   const auto saved = [this] { return rig_.machine(1).disk().List("/data/views").value().size(); };
   EXPECT_GT(saved(), 0U);
-  for (const sharding::Arc& arc : opened.view_arcs) {
-    rig_.Write(1, {.operation = kv::DropView{arc.first, opened.count}});
+  for (const sharding::SlotRange& slot_range : opened.view_slot_ranges) {
+    rig_.Write(1, {.operation = kv::DropView{slot_range.first, opened.count}});
   }
   EXPECT_TRUE(rig_.RunUntil([&] { return saved() == 0; }));
 }

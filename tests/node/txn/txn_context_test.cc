@@ -11,29 +11,30 @@
 namespace flotilla::node {
 namespace {
 
-sharding::Arc SlotsFrom(uint16_t first, uint16_t last) { return {{first}, {last}}; }
+sharding::SlotRange SlotsFrom(uint16_t first, uint16_t last) { return {{first}, {last}}; }
 
 // Like the shard map, it names the last shard that begins at or before a slot.
-class MapOfArcs final : public ShardRouter {
+class MapOfSlotRanges final : public ShardRouter {
  public:
-  explicit MapOfArcs(std::vector<sharding::Arc> arcs) : arcs_(std::move(arcs)) {}
+  explicit MapOfSlotRanges(std::vector<sharding::SlotRange> slot_ranges)
+      : slot_ranges_(std::move(slot_ranges)) {}
 
   void Write(WriteRequest, WriteDone) override { ADD_FAILURE(); }
   void Read(ReadRequest, ReadDone) override { ADD_FAILURE(); }
-  const sharding::Arc* ArcWith(sharding::Slot slot) const override {
-    const sharding::Arc* found = nullptr;
-    for (const sharding::Arc& arc : arcs_) {
-      if (arc.first <= slot) found = &arc;
+  const sharding::SlotRange* SlotRangeWith(sharding::Slot slot) const override {
+    const sharding::SlotRange* found = nullptr;
+    for (const sharding::SlotRange& slot_range : slot_ranges_) {
+      if (slot_range.first <= slot) found = &slot_range;
     }
     return found;
   }
 
  private:
-  std::vector<sharding::Arc> arcs_;
+  std::vector<sharding::SlotRange> slot_ranges_;
 };
 
-TEST(DivideByShard, GivesEachShardOneArcFromItsFirstSlot) {
-  const MapOfArcs map({SlotsFrom(0, 99), SlotsFrom(100, 199), SlotsFrom(200, 16383)});
+TEST(DivideByShard, GivesEachShardOneSlotRangeFromItsFirstSlot) {
+  const MapOfSlotRanges map({SlotsFrom(0, 99), SlotsFrom(100, 199), SlotsFrom(200, 16383)});
   EXPECT_THAT(map.DivideByShard({SlotsFrom(5, 5), SlotsFrom(99, 99), SlotsFrom(300, 300)}),
               testing::ElementsAre(SlotsFrom(5, 99), SlotsFrom(300, 16383)));
   EXPECT_THAT(map.DivideByShard({SlotsFrom(50, 16383)}),
@@ -41,19 +42,11 @@ TEST(DivideByShard, GivesEachShardOneArcFromItsFirstSlot) {
 }
 
 TEST(DivideByShard, SlotsOfAnUnknownShardTakeTheRestOfTheRing) {
-  EXPECT_THAT(MapOfArcs({}).DivideByShard({SlotsFrom(7, 7)}),
+  EXPECT_THAT(MapOfSlotRanges({}).DivideByShard({SlotsFrom(7, 7)}),
               testing::ElementsAre(SlotsFrom(7, 16383)));
-  const MapOfArcs without_child({SlotsFrom(0, 49), SlotsFrom(100, 16383)});
-  EXPECT_THAT(without_child.DivideByShard({sharding::Arc()}),
+  const MapOfSlotRanges without_child({SlotsFrom(0, 49), SlotsFrom(100, 16383)});
+  EXPECT_THAT(without_child.DivideByShard({sharding::SlotRange()}),
               testing::ElementsAre(SlotsFrom(0, 49), SlotsFrom(50, 16383)));
-}
-
-TEST(RemoveSlots, KeepsWhatLiesOnEitherSide) {
-  std::vector<sharding::Arc> slots{SlotsFrom(0, 20), SlotsFrom(30, 30), SlotsFrom(40, 16383)};
-  RemoveSlots(slots, SlotsFrom(10, 40));
-  EXPECT_THAT(slots, testing::ElementsAre(SlotsFrom(0, 9), SlotsFrom(41, 16383)));
-  RemoveSlots(slots, sharding::Arc());
-  EXPECT_THAT(slots, testing::IsEmpty());
 }
 
 }  // namespace

@@ -10,7 +10,7 @@
 #include "backup/restore.h"
 #include "base/check.h"
 #include "base/status_macros.h"
-#include "tests/simulation/backup/sim_backup_cluster.h"
+#include "tests/simulation/backup/sim_backup_client.h"
 #include "tests/simulation/backup/tool_faults.h"
 
 namespace flotilla::simulation {
@@ -36,7 +36,7 @@ BackupTool::BackupTool(FaultyCluster& source, const WriteLedger& ledger, const T
       random_(source.run().world.Stream("backup tool")),
       overlaps_(source.run().world.Stream("overlapping commands")),
       disk_(random_.Next()),
-      engines_(ToolEngines(disk_)),
+      engines_(CliEngines(disk_)),
       judge_(source, ledger, transfers, disk_),
       interval_mean_(std::chrono::milliseconds(random_.Between(50, 800))) {}
 
@@ -70,10 +70,10 @@ void BackupTool::WorkUnderFaults() {
 }
 
 absl::Status BackupTool::Create(uint64_t points, bool has_faults) {
-  SimBackupCluster cluster(source_, disk_, random_.Split());
+  SimBackupClient cluster(source_, disk_, random_.Split());
   cluster.WatchClocks([this](WallTime time) { judge_.OnClock(time); });
   const uint64_t faulty_point = has_faults ? random_.Below(points) : points;
-  backup::FolderStore store(disk_, kBackupFolder);
+  backup::DirStore store(disk_, kBackupDir);
   if (has_faults && random_.Chance(1, 8)) ArmToolFault(disk_, random_);
   FLOTILLA_RETURN_IF_ERROR(store.Create());
   FLOTILLA_ASSIGN_OR_RETURN(backup::Catalog catalog, backup::Catalog::Load(store));
@@ -110,8 +110,8 @@ absl::Status BackupTool::AddPoint(backup::Archiver& archiver, const backup::Cata
 
 // Prune waits for the lock that `create` holds, and then finds points that it has not seen.
 void BackupTool::PruneAroundCreate() {
-  backup::FolderStore store(disk_, kBackupFolder);
-  if (!store.List(backup::kPointsFolder).ok()) return;
+  backup::DirStore store(disk_, kBackupDir);
+  if (!store.List(backup::kPointsDir).ok()) return;
   absl::StatusOr<std::unique_ptr<FileLock>> lock = store.Lock(backup::kFilesLock);
   if (!lock.ok()) return;
   Prune([&](Duration) {
@@ -124,10 +124,10 @@ void BackupTool::PruneAroundCreate() {
 
 bool BackupTool::Prune(const backup::Waiter& wait) {
   const DiskCounts before = disk_.counts();
-  backup::FolderStore store(disk_, kBackupFolder);
+  backup::DirStore store(disk_, kBackupDir);
   const absl::StatusOr<backup::Catalog> catalog = backup::Catalog::Load(store);
   if (!catalog.ok() || !catalog->damage().ok() || catalog->points().empty()) return true;
-  // Each process has a scratch folder of its own.
+  // Each process has a scratch directory of its own.
   if (!disk_.RemoveTree(kBackupScratch).ok()) return false;
   backup::PruneOptions options{.keep_last = random_.Between(1, 3),
                                .now = source_.true_clock().WallNow(),
@@ -166,9 +166,9 @@ void BackupTool::TakeLastBackup(const std::function<void()>& stop_load) {
 
 void BackupTool::FollowIdleCluster() {
   if (source_.failed() || !overlaps_.Chance(1, 4)) return;
-  SimBackupCluster cluster(source_, disk_, overlaps_.Split());
+  SimBackupClient cluster(source_, disk_, overlaps_.Split());
   cluster.WatchClocks([this](WallTime time) { judge_.OnClock(time); });
-  backup::FolderStore store(disk_, kBackupFolder);
+  backup::DirStore store(disk_, kBackupDir);
   FLOTILLA_CHECK(store.Create().ok());
   backup::Catalog catalog = backup::Catalog::Load(store).value();
   backup::Archiver archiver(cluster, store, catalog, {});
@@ -182,8 +182,8 @@ void BackupTool::FollowIdleCluster() {
 }
 
 void BackupTool::TakeBackupOnDamage() {
-  const char* folder = random_.Chance(1, 2) ? backup::kTablesFolder : backup::kLogFolder;
-  const std::vector<std::string> files = disk_.FilesBelow(JoinPath(kBackupFolder, folder));
+  const char* dir = random_.Chance(1, 2) ? backup::kTablesDir : backup::kLogDir;
+  const std::vector<std::string> files = disk_.FilesBelow(JoinPath(kBackupDir, dir));
   if (files.empty() || source_.failed()) return;
   const std::string path = random_.Pick(files);
   const std::string bytes(disk_.Peek(path));
@@ -202,7 +202,7 @@ void BackupTool::TakeBackupOnDamage() {
 }
 
 void BackupTool::ExpectOtherCluster() {
-  backup::FolderStore store(disk_, kBackupFolder);
+  backup::DirStore store(disk_, kBackupDir);
   const absl::StatusOr<backup::Catalog> catalog = backup::Catalog::Load(store);
   if (!catalog.ok() || catalog->points().empty()) return;
   source_.Repeat("backup create does not refuse the folder of the former cluster", [this] {
@@ -212,7 +212,7 @@ void BackupTool::ExpectOtherCluster() {
   });
 }
 
-std::vector<FolderJudge::Choice> BackupTool::CheckFolder() {
+std::vector<DirJudge::Choice> BackupTool::CheckDir() {
   disk_.Crash(source_.run().options.nemesis.crash);
   return judge_.CheckAll();
 }
@@ -237,8 +237,8 @@ void BackupTool::Restore(FaultyCluster& target, WallTime time) {
 }
 
 absl::Status BackupTool::RestoreOnce(FaultyCluster& target, WallTime time) {
-  SimBackupCluster cluster(target, disk_, random_.Split());
-  backup::FolderStore store(disk_, kBackupFolder);
+  SimBackupClient cluster(target, disk_, random_.Split());
+  backup::DirStore store(disk_, kBackupDir);
   FLOTILLA_RETURN_IF_ERROR(disk_.RemoveTree(kBackupScratch));
   FLOTILLA_ASSIGN_OR_RETURN(const backup::Catalog catalog, backup::Catalog::Load(store));
   if (target.has_faults() && random_.Chance(1, 2)) {
@@ -253,7 +253,7 @@ absl::Status BackupTool::RestoreOnce(FaultyCluster& target, WallTime time) {
 
 absl::StatusOr<backup::LiveRestoreProgress> BackupTool::RestoreLive(
     FaultyCluster& target, backup::KeyWriter& writer, const backup::LiveRestoreOptions& options) {
-  backup::FolderStore store(disk_, kBackupFolder);
+  backup::DirStore store(disk_, kBackupDir);
   FLOTILLA_RETURN_IF_ERROR(disk_.RemoveTree(kBackupScratch));
   FLOTILLA_ASSIGN_OR_RETURN(const backup::Catalog catalog, backup::Catalog::Load(store));
   const DiskCounts before = disk_.counts();

@@ -11,8 +11,8 @@
 #include "backup/archiver.h"
 #include "backup/live_restore.h"
 #include "backup/store.h"
+#include "tests/simulation/backup/dir_judge.h"
 #include "tests/simulation/backup/faulty_cluster.h"
-#include "tests/simulation/backup/folder_judge.h"
 #include "tests/simulation/backup/write_ledger.h"
 
 namespace flotilla::simulation {
@@ -32,10 +32,10 @@ class BackupTool {
   void FollowIdleCluster();
   // A backup on top of a damaged or missing file must fail, or do without that file.
   void TakeBackupOnDamage();
-  // The source has been recovered, and its history must not be added to the folder.
+  // The source has been recovered, and its history must not be added to the directory.
   void ExpectOtherCluster();
-  // Cuts the power, checks the folder, and returns the times that it can restore.
-  std::vector<FolderJudge::Choice> CheckFolder();
+  // Cuts the power, checks the directory, and returns the times that it can restore.
+  std::vector<DirJudge::Choice> CheckDir();
   // Repeats the restore until it has ended.
   void Restore(FaultyCluster& target, WallTime time);
   // Runs one process of `backup restore --live`. kUnavailable stands for a fault of its disk too.
@@ -58,7 +58,7 @@ class BackupTool {
   Random overlaps_;
   SimDisk disk_;
   storage::MapEngineSource engines_;
-  FolderJudge judge_;
+  DirJudge judge_;
   const Duration interval_mean_;
 };
 

@@ -76,7 +76,7 @@ class BackupWorld {
     }
     stop_load();
     if (!loses_majority) tool.FollowIdleCluster();
-    const std::vector<FolderJudge::Choice> choices = tool.CheckFolder();
+    const std::vector<DirJudge::Choice> choices = tool.CheckDir();
     if (loses_majority && !source.failed() &&
         RecoverAndCheck(source, ledger_, transfers_, has_damage)) {
       tool.ExpectOtherCluster();
@@ -113,7 +113,7 @@ class BackupWorld {
     return survivors;
   }
 
-  void RestoreAndCheck(BackupTool& tool, const FolderJudge::Choice& choice, uint64_t day) {
+  void RestoreAndCheck(BackupTool& tool, const DirJudge::Choice& choice, uint64_t day) {
     const uint32_t nodes = random_.Chance(1, 3) ? 1 : 3;
     const Duration fault_time = std::chrono::milliseconds(random_.Between(500, 2'000));
     FaultyClusterOptions options = DrawCluster(nodes, fault_time);
@@ -135,7 +135,7 @@ class BackupWorld {
     AddToResult(target);
   }
 
-  void RestoreLive(BackupTool& tool, const FolderJudge::Choice& choice) {
+  void RestoreLive(BackupTool& tool, const DirJudge::Choice& choice) {
     const Duration fault_time = std::chrono::milliseconds(random_.Between(1'000, 3'000));
     FaultyClusterOptions options = DrawCluster(3, fault_time);
     options.wall_offset = kLiveRestoreDelay;

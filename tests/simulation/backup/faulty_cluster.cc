@@ -8,16 +8,8 @@ namespace flotilla::simulation {
 
 namespace {
 
-constexpr Duration kRequestTimeout = std::chrono::seconds(1);
-constexpr Duration kAnswerPatience = std::chrono::milliseconds(1'200);
 // A log with this budget has room for all that is written while a backup runs.
 constexpr uint64_t kAmpleLogBytes = 256 << 20;
-
-template <typename Reply>
-Reply OrUnavailable(std::optional<Reply> reply) {
-  if (reply.has_value()) return *std::move(reply);
-  return {.error = {.code = absl::StatusCode::kUnavailable, .message = "no answer"}};
-}
 
 }  // namespace
 
@@ -57,11 +49,12 @@ FaultyClusterOptions FaultyClusterOptions::Draw(Random& random, uint32_t nodes,
 
 FaultyCluster::FaultyCluster(uint64_t seed, const FaultyClusterOptions& options, std::FILE* trace,
                              ClusterOracle::OnNewest newest)
-    : run_(seed, options.world, trace),
+    : BlockingCluster(&run_, &runner_),
+      run_(seed, options.world, trace),
       has_far_jumps_(options.far_jump_interval > Duration::zero()) {
   run_.host = std::make_unique<ClusterHost>(
       run_.world, run_.network, run_.record,
-      ClusterHostOptions{.founders = run_.options.nodes,
+      ClusterHostOptions{.initial_nodes = run_.options.nodes,
                          .machine = run_.options.machine,
                          .node = run_.options.node,
                          .engine = run_.options.engine},
@@ -239,44 +232,6 @@ bool FaultyCluster::Repeat(const std::string& what, const std::function<bool()>&
     if (now() >= end) run_.record.Fail("liveness: " + what);
   }
   return false;
-}
-
-void FaultyCluster::Post(NodeIndex node, std::function<void(node::Node&)> task) {
-  if (run_.host->node(node) == nullptr) return;
-  run_.host->machine(node).executor().Post(
-      [this, node, run = std::move(task)] { run(*run_.host->node(node)); });
-}
-
-void FaultyCluster::AwaitAnswer(NodeIndex node, const std::function<bool()>& has_come) {
-  constexpr Duration kLook = std::chrono::milliseconds(2);
-  const Duration end = now() + kAnswerPatience;
-  const uint64_t life = run_.host->machine(node).life();
-  do {
-    RunFor(kLook);
-  } while (!failed() && !has_come() && now() < end && run_.host->node(node) != nullptr &&
-           run_.host->machine(node).life() == life);
-}
-
-node::RequestContext FaultyCluster::NewContext(NodeIndex node) {
-  return {.deadline = run_.host->machine(node).clock().Now() + kRequestTimeout};
-}
-
-node::WriteReply FaultyCluster::Write(NodeIndex node, const kv::Command& command, ShardId shard) {
-  node::WriteRequest request{.context = NewContext(node),
-                             .target = {.shard = shard},
-                             .command = MakeBytes(kv::EncodeCommand(command))};
-  if (kv::RoleOf(command.operation) == kv::Role::kInternal) {
-    request.context.principal = node::kNodePrincipal;
-  }
-  return OrUnavailable(Call<node::WriteReply>(
-      node, [request](node::Node& asked, const auto& done) { asked.Write(request, done); }));
-}
-
-node::ReadReply FaultyCluster::Read(NodeIndex node, const kv::ReadRequest& read, ShardId shard) {
-  node::ReadRequest request{.context = NewContext(node), .target = {.shard = shard}, .read = read};
-  if (!shard.is_none()) request.context.principal = node::kNodePrincipal;
-  return OrUnavailable(Call<node::ReadReply>(
-      node, [request](node::Node& asked, const auto& done) { asked.Read(request, done); }));
 }
 
 }  // namespace flotilla::simulation

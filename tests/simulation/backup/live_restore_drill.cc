@@ -25,7 +25,7 @@ constexpr const char* kRivalValue = "live";
 class LiveRestoreDrill final : private backup::KeyPort {
  public:
   LiveRestoreDrill(FaultyCluster& target, BackupTool& tool, const WriteLedger& ledger,
-                   const Transfers& transfers, const FolderJudge::Choice& choice)
+                   const Transfers& transfers, const DirJudge::Choice& choice)
       : target_(target),
         tool_(tool),
         ledger_(ledger),
@@ -269,7 +269,7 @@ class LiveRestoreDrill final : private backup::KeyPort {
 }  // namespace
 
 void RestoreLiveAndCheck(FaultyCluster& target, BackupTool& tool, const WriteLedger& ledger,
-                         const Transfers& transfers, const FolderJudge::Choice& choice) {
+                         const Transfers& transfers, const DirJudge::Choice& choice) {
   LiveRestoreDrill(target, tool, ledger, transfers, choice).Run();
 }
 

@@ -5,8 +5,8 @@
 #include <chrono>
 
 #include "tests/simulation/backup/backup_tool.h"
+#include "tests/simulation/backup/dir_judge.h"
 #include "tests/simulation/backup/faulty_cluster.h"
-#include "tests/simulation/backup/folder_judge.h"
 #include "tests/simulation/backup/transfers.h"
 #include "tests/simulation/backup/write_ledger.h"
 
@@ -19,7 +19,7 @@ inline constexpr std::chrono::hours kLiveRestoreDelay{100};
 // Repeats the restore until it has finished, and checks its counts and every key that it wrote.
 // Precondition: the target has started, and has none of the ledger's keys.
 void RestoreLiveAndCheck(FaultyCluster& target, BackupTool& tool, const WriteLedger& ledger,
-                         const Transfers& transfers, const FolderJudge::Choice& choice);
+                         const Transfers& transfers, const DirJudge::Choice& choice);
 
 }  // namespace flotilla::simulation
 

@@ -88,7 +88,7 @@ class RecoveryDrill {
     disk.Crash(cluster_.run().options.nemesis.crash);
     const std::vector<std::string> files = disk.FilesBelow("/data/shards");
     if (files.empty()) return;
-    const std::string shard = ParentFolder(ParentFolder(random_.Pick(files)));
+    const std::string shard = ParentDir(ParentDir(random_.Pick(files)));
     cluster_.record().Trace("damage to " + shard);
     for (const std::string& file : disk.FilesBelow(shard)) {
       if (!disk.Peek(file).empty()) FLOTILLA_CHECK(disk.FlipBit(file, 0, 0).ok());
@@ -107,8 +107,8 @@ class RecoveryDrill {
         if (std::ranges::any_of(process->Status().replicas, &node::ReplicaStatus::failed)) {
           return false;
         }
-        for (const auto& [folder, engine] : cluster_.run().host->engines(node).open()) {
-          if (!StrangeRow(*engine, ShardOfState(folder)).empty()) return false;
+        for (const auto& [dir, engine] : cluster_.run().host->engines(node).open()) {
+          if (!StrangeRow(*engine, ShardOfState(dir)).empty()) return false;
         }
       }
       return true;
@@ -136,10 +136,10 @@ class RecoveryDrill {
   // The result is valid until the next call.
   absl::StatusOr<node::OfflineRecovery> Prepare(const std::vector<NodeIndex>& nodes,
                                                 const std::vector<node::NodeSurvey>& surveys) {
-    std::vector<node::FolderPlace> places;
+    std::vector<node::DirPlace> places;
     engines_.clear();
     for (const NodeIndex node : nodes) {
-      engines_.push_back(ToolEngines(DiskOf(node)));
+      engines_.push_back(CliEngines(DiskOf(node)));
       places.push_back(
           {"/data", DiskOf(node), cluster_.true_clock(), engines_.back(), pool_, random_});
     }
@@ -207,7 +207,7 @@ class RecoveryDrill {
   CopyBounds BoundsOf(const std::string& key) {
     using Fate = node::ShardPlan::Fate;
     const node::ShardPlan& shard = *std::ranges::find_if(plan_->shards, [&key](const auto& one) {
-      return one.descriptor.arc.Contains(sharding::SlotOf(key));
+      return one.descriptor.slot_range.Contains(sharding::SlotOf(key));
     });
     RunRecord& record = cluster_.record();
     CopyBounds bounds{Duration::min(), Duration::max(), /*has_only_applied=*/false};

@@ -21,7 +21,7 @@ void ArmToolFault(SimDisk& disk, Random& random) {
   } else {
     // These calls begin and end the steps that belong together.
     const DiskCall call = random.Pick<DiskCall>(
-        {DiskCall::kName, DiskCall::kName, DiskCall::kSyncFolder, DiskCall::kRemove});
+        {DiskCall::kName, DiskCall::kName, DiskCall::kSyncDir, DiskCall::kRemove});
     const uint64_t count = random.Between(1, random.Chance(3, 4) ? 8 : 24);
     disk.DieAfterCall(call, count, random.Chance(2, 3) ? 0 : random.Below(4));
   }
@@ -43,7 +43,7 @@ void EndToolProcess(SimDisk& disk, const CrashModel& model, Random& random, RunR
   disk.Crash(model);
 }
 
-storage::MapEngineSource ToolEngines(Disk& disk) {
+storage::MapEngineSource CliEngines(Disk& disk) {
   return {{.reserved_disk_bytes = 0},
           {.disk = disk, .on_fatal = [](const absl::Status&) {}},
           Random(0)};

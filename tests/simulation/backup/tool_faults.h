@@ -17,7 +17,7 @@ bool HasFailedSince(const SimDisk& disk, const DiskCounts& before);
 void EndToolProcess(SimDisk& disk, const CrashModel& model, Random& random, RunRecord& record);
 
 // Engines that flush on the caller's thread.
-storage::MapEngineSource ToolEngines(Disk& disk);
+storage::MapEngineSource CliEngines(Disk& disk);
 
 }  // namespace flotilla::simulation
 

@@ -73,7 +73,7 @@ void Transfers::Send(FaultyCluster& cluster) {
 void Transfers::SendAsScript(FaultyCluster& cluster, const kv::TxnBody& increments) {
   kv::BeginTxn transfer{{.call = {.is_transaction = true}}};
   kv::PrepareTxn reserve{.id = {increments.Home(), random_->Next() | kv::TxnId::kFirstReservation},
-                         .slots = {increments.Home(), sharding::Arc().last}};
+                         .slots = {increments.Home(), sharding::SlotRange().last}};
   for (const kv::SimpleOperation& operation : increments.operations) {
     const auto& [key, amount] = std::get<kv::Increment>(operation);
     transfer.body.call.commands.push_back(

@@ -7,15 +7,28 @@
 #include <utility>
 #include <variant>
 
-#include "kv/directory/directory.h"
+#include "kv/metadata/metadata.h"
 #include "tests/simulation/cluster/oracle/watched_transport.h"
+#include "tests/simulation/machine/sim_leveldb.h"
 
 namespace flotilla::simulation {
 
 namespace {
 
-// So long a server waits for idle streams when its node has stopped (server/node_host.cc).
-constexpr Duration kIdleStreams = std::chrono::milliseconds(200);
+class SequencePool final : public BackgroundPool {
+ public:
+  explicit SequencePool(SimMachine& machine)
+      : sequence_(machine.sequences().NewSequence(SequenceSource::Use::kBulk, machine.executor())) {
+  }
+  void Run(Task job) override {
+    sequence_->Run(std::move(job), [] {});
+  }
+  void Sleep(Duration) override {}
+  void Settle() override {}
+
+ private:
+  const std::unique_ptr<Sequence> sequence_;
+};
 
 std::string PeerAddress(NodeIndex node) { return "n" + std::to_string(node) + ":6171"; }
 
@@ -96,9 +109,9 @@ ClusterHost::~ClusterHost() { machines_.clear(); }
 node::NodeOptions ClusterHost::OptionsOf(NodeIndex node) const {
   node::NodeOptions options = options_.node;
   options.node = NodeOf(node);
-  options.data_folder = "/data";
-  options.initial_nodes = options_.founders;
-  for (NodeIndex peer = 0; peer < options_.founders; ++peer) {
+  options.data_dir = "/data";
+  options.initial_nodes = options_.initial_nodes;
+  for (NodeIndex peer = 0; peer < options_.initial_nodes; ++peer) {
     options.join.push_back(PeerAddress(peer));
   }
   options.advertise_peer = PeerAddress(node);
@@ -123,15 +136,12 @@ void ClusterHost::JudgeOrder(NodeIndex sender, const node::ShardOrder& order) {
 void ClusterHost::Start(NodeIndex node) {
   SimMachine& machine = *machines_[node];
   Process& process = processes_[node];
-  machine.Start([this, node] {
-    events_.ending(node);
-    processes_[node].node.reset();
-    processes_[node] = {};
-    events_.died(node);
-  });
+  machine.Start([this, node] { OnDeath(node); });
   process.logger = std::make_unique<MarkingLogger>(
       record_, node, [this, node](std::string_view event, auto fields) {
-        if (event == "replica_diverged" && !events_.damage_rows) {
+        // A replica whose disk cannot read a table counts as damaged.
+        if (event == "replica_diverged" && !events_.damage_rows &&
+            !(options_.real_leveldb && record_.marks().contains("log.scrub_read_failed"))) {
           record_.Fail("scrub: node " + std::to_string(node) + " says that replicas differ");
         }
         events_.logged(node, event);
@@ -145,43 +155,88 @@ void ClusterHost::Start(NodeIndex node) {
         if (options_.checks_messages) oracle_.OnSent(node, bytes);
         events_.sent(node, bytes);
       });
-  process.engines = oracle_.Watch(node, std::make_unique<storage::MapEngineSource>(
-                                            options_.engine,
-                                            storage::MapEngineWorld{.disk = machine.disk(),
-                                                                    .clock = &machine.clock(),
-                                                                    .executor = &machine.executor(),
-                                                                    .on_fatal = on_fatal,
-                                                                    .healed = &engines_healed_},
-                                            machine.ProcessRandom().Split()));
+  const storage::MapEngineWorld ports{.disk = machine.disk(),
+                                      .clock = &machine.clock(),
+                                      .executor = &machine.executor(),
+                                      .on_fatal = on_fatal,
+                                      .healed = &engines_healed_};
+  process.engines = oracle_.Watch(
+      node, options_.real_leveldb ? NewSimLevelDB(world_, ports)
+                                  : std::make_unique<storage::MapEngineSource>(
+                                        options_.engine, ports, machine.ProcessRandom().Split()));
   node::NodeOptions options = OptionsOf(node);
-  node::Authorizer* const guard = events_.starting(node, options);
+  events_.starting(node, options);
   if (events_.damage_rows) process.damaged_engines = events_.damage_rows(node, *process.engines);
-  node::NodeEnvironment environment{
-      .clock = machine.clock(),
-      .executor = machine.executor(),
-      .sequences = machine.sequences(),
-      .disk = machine.disk(),
-      .engines = events_.damage_rows ? *process.damaged_engines : *process.engines,
-      .transport = *process.watched_transport,
-      .logger = *process.logger,
-      .authorizer = guard != nullptr ? *guard : authorizer_,
-      .seed = machine.ProcessRandom().Next(),
-      .on_fatal = on_fatal};
-  auto started = node::Node::Start(std::move(options), std::move(environment));
-  if (!started.ok()) return events_.stopped(node, started.status());
-  process.node = std::make_unique<WatchedNode>(*std::move(started), record_);
+  if (const absl::Status started = StartCore(node, options); !started.ok()) {
+    return events_.stopped(node, started);
+  }
+  process.server = SimServer::Create(world_, machine, *process.core);
   OpenFrontDoor(node);
   events_.started(node);
+}
+
+absl::Status ClusterHost::StartCore(NodeIndex node, const node::NodeOptions& options) {
+  SimMachine& machine = *machines_[node];
+  Process& process = processes_[node];
+  process.metrics = std::make_unique<MetricsRegistry>();
+  process.pool = std::make_unique<SequencePool>(machine);
+  const auto random = std::make_shared<Random>(machine.ProcessRandom());
+  const auto random_bytes = [random](size_t count) {
+    std::string bytes(count, '\0');
+    for (char& byte : bytes) byte = static_cast<char>(random->Next());
+    return bytes;
+  };
+  const auto watch = [this, &process](std::unique_ptr<node::Node> started) {
+    auto watched = std::make_unique<WatchedNode>(std::move(started), record_);
+    process.node = watched.get();
+    return watched;
+  };
+  server::CoreOptions of_core = options_.server;
+  // Real CPU time must not decide anything. The limit on instructions still ends every script.
+  of_core.script_limits.cpu_time = std::chrono::hours(24);
+  process.core = std::make_unique<server::ServerCore>(
+      of_core,
+      server::ServerCore::Environment{
+          .clock = machine.clock(),
+          .executor = machine.executor(),
+          .sequences = machine.sequences(),
+          .disk = machine.disk(),
+          .engines = events_.damage_rows ? *process.damaged_engines : *process.engines,
+          .transport = *process.watched_transport,
+          .logger = *process.logger,
+          .metrics = *process.metrics,
+          .on_fatal = [this, node](const absl::Status& why) { events_.stopped(node, why); },
+          .audit = audit_,
+          .names = names_,
+          .access_work = *process.pool,
+          .backup_work = *process.pool,
+          .draw_seed = [random] { return random->Next(); },
+          .secrets = {.random = random_bytes, .hash_kibibytes = 8},
+          .decorate_node = watch});
+  return process.core->Start(options);
+}
+
+void ClusterHost::OnDeath(NodeIndex node) {
+  events_.ending(node);
+  Process& process = processes_[node];
+  process.node = nullptr;
+  if (process.server != nullptr) process.server->OnDeath();
+  // Its jobs own calls, which refer to the core.
+  process.pool.reset();
+  process.core.reset();
+  process = {};
+  events_.died(node);
 }
 
 void ClusterHost::StopInOrder(NodeIndex node, Duration limit) {
   Process& process = processes_[node];
   if (process.node == nullptr || std::exchange(process.stopping, true)) return;
   machines_[node]->executor().Post([this, node, limit] {
-    processes_[node].node->Stop(limit, [this, node] {
+    processes_[node].core->Stop(limit, [this, node] {
       record_.Mark("cluster.stopped_in_order");
       SimMachine& machine = *machines_[node];
-      machine.executor().PostAt(machine.clock().Now() + kIdleStreams, [this, node] { End(node); });
+      machine.executor().PostAt(machine.clock().Now() + server::ServerCore::kIdleStreams,
+                                [this, node] { End(node); });
     });
   });
 }
@@ -202,9 +257,7 @@ void ClusterHost::OpenFrontDoor(NodeIndex node) {
                                                                .self = node,
                                                                .clock = machine.clock(),
                                                                .executor = machine.executor(),
-                                                               .logger = *process.logger,
-                                                               .record = record_},
-                                     *process.node, options_.node.limits, options_.gateway);
+                                                               .server = *process.server});
   SimFrontDoor& door = *process.front_door;
   process.transport->Attach(
       *process.node, {.on_message = [&door](NodeIndex from, Channel,
@@ -215,7 +268,7 @@ void ClusterHost::OpenFrontDoor(NodeIndex node) {
 std::optional<node::ReplicaStatus> ClusterHost::ReplicaOf(NodeIndex node, ShardId shard) const {
   if (processes_[node].node == nullptr) return std::nullopt;
   const node::NodeStatus status = processes_[node].node->Status();
-  if (shard == kv::kDirectoryShard) return status.directory.replica;
+  if (shard == kv::kMetadataShard) return status.metadata.replica;
   for (const node::ReplicaStatus& replica : status.replicas) {
     if (replica.shard == shard) return replica;
   }

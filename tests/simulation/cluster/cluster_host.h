@@ -12,35 +12,39 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "base/background_pool.h"
 #include "base/logger.h"
-#include "node/api/authorizer.h"
+#include "base/metrics.h"
 #include "node/node.h"
 #include "sharding/shard_descriptor.h"
 #include "tests/simulation/cluster/clients/sim_front_door.h"
 #include "tests/simulation/cluster/oracle/cluster_oracle.h"
 #include "tests/simulation/cluster/oracle/watched_engine.h"
 #include "tests/simulation/cluster/oracle/watched_node.h"
+#include "tests/simulation/cluster/sim_server.h"
 #include "tests/simulation/machine/sim_machine.h"
 #include "tests/simulation/machine/sim_network.h"
 #include "tests/simulation/machine/sim_transport.h"
 #include "tests/simulation/machine/sim_world.h"
 #include "tests/simulation/run_record.h"
+#include "tests/support/fixed_names.h"
 #include "tests/support/map_engine.h"
 
 namespace flotilla::simulation {
 
 struct ClusterHostOptions {
-  NodeIndex founders = 3;
+  NodeIndex initial_nodes = 3;
   NodeIndex spares = 0;  // may become members later
   SimMachineOptions machine;
   // Of every node; who it is and whom it joins is filled in.
   node::NodeOptions node;
   storage::MapEngineOptions engine;
-  server::Gateway::Options gateway;
+  bool real_leveldb = false;  // in place of the map that `engine` describes
+  server::CoreOptions server;
   // Whether the oracle reads every message between nodes. It compares applied states either way.
   bool checks_messages = true;
 
-  NodeIndex machines() const { return founders + spares; }
+  NodeIndex machines() const { return initial_nodes + spares; }
 };
 
 // Where a node serves clients, and which machine that is; none when nobody ever serves there.
@@ -66,12 +70,10 @@ class ClusterHost {
     // finds a difference fails the run.
     std::function<std::unique_ptr<storage::EngineSource>(NodeIndex, storage::EngineSource&)>
         damage_rows{};
-    // A process is about to start its node. This may change the options, and may return an
-    // authorizer, which must stay until `died`. With null, everybody may do everything.
-    std::function<node::Authorizer*(NodeIndex, node::NodeOptions&)> starting =
-        [](NodeIndex, node::NodeOptions&) { return nullptr; };
+    // A process is about to start its node. This may change the options.
+    std::function<void(NodeIndex, node::NodeOptions&)> starting = [](NodeIndex, auto&) {};
     std::function<void(NodeIndex)> started = [](NodeIndex) {};
-    // A process has ended, and its node and its front door are about to be destroyed.
+    // A process has ended, and its server is about to be destroyed.
     std::function<void(NodeIndex)> ending = [](NodeIndex) {};
     // A node has handed an envelope to the network.
     std::function<void(NodeIndex, std::string_view envelope)> sent = [](NodeIndex,
@@ -95,9 +97,9 @@ class ClusterHost {
   SimMachine& machine(NodeIndex node) const { return *machines_[node]; }
   const SimMachines& machines() const { return machines_; }
   // Null while no process runs there, or one whose node could not start.
-  WatchedNode* node(NodeIndex node) const { return processes_[node].node.get(); }
+  WatchedNode* node(NodeIndex node) const { return processes_[node].node; }
   // The same of where its clients come in.
-  SimFrontDoor* front_door(NodeIndex node) const { return processes_[node].front_door.get(); }
+  SimServer* server(NodeIndex node) const { return processes_[node].server.get(); }
   // Of the process that runs there.
   const WatchedEngineSource& engines(NodeIndex node) const { return *processes_[node].engines; }
 
@@ -110,24 +112,30 @@ class ClusterHost {
   std::optional<node::ReplicaStatus> ReplicaOf(NodeIndex node, ShardId shard) const;
   // Whoever takes itself for the leader; of several, the one of the latest term.
   std::optional<NodeIndex> LeaderOf(ShardId shard) const;
-  // As some node knows them; none before a cluster was founded.
+  // As some node knows them; none before a cluster was bootstrapped.
   std::vector<sharding::ShardDescriptor> Shards() const;
 
  private:
   class MarkingLogger;
-  // All that dies with a process, in the order of its destruction from the last.
+  // All that dies with a process.
   struct Process {
     std::unique_ptr<Logger> logger;
     std::unique_ptr<SimTransport> transport;
     std::unique_ptr<node::PeerTransport> watched_transport;
     std::unique_ptr<WatchedEngineSource> engines;
     std::unique_ptr<storage::EngineSource> damaged_engines;
+    std::unique_ptr<MetricsRegistry> metrics;
+    std::unique_ptr<SimServer> server;
+    std::unique_ptr<server::ServerCore> core;
+    std::unique_ptr<BackgroundPool> pool;
     std::unique_ptr<SimFrontDoor> front_door;
-    std::unique_ptr<WatchedNode> node;
+    WatchedNode* node = nullptr;  // the core owns it
     bool stopping = false;
   };
 
   node::NodeOptions OptionsOf(NodeIndex node) const;
+  absl::Status StartCore(NodeIndex node, const node::NodeOptions& options);
+  void OnDeath(NodeIndex node);
   void OpenFrontDoor(NodeIndex node);
   void End(NodeIndex node);
   void JudgeOrder(NodeIndex sender, const node::ShardOrder& order);
@@ -138,7 +146,8 @@ class ClusterHost {
   SimNetwork& network_;
   RunRecord& record_;
   ClusterOracle oracle_;
-  node::AllowAll authorizer_;
+  NullLogger audit_;
+  FixedNames names_;
   bool engines_healed_ = false;
   SimMachines machines_;
   std::vector<Process> processes_;

@@ -139,7 +139,7 @@ RunResult ClusterWorld::Run() {
              standstill_.AwaitStandstill() && operations_.AwaitOperations() &&
              clients_.AwaitFinalReads() && leftovers_.AwaitTidiness()) {
     standstill_.StopSteadyLoad();
-    CheckArcs();
+    CheckSlotRanges();
     convergence_.CompareStates();
   }
   if (!run_.record.failed()) promptness_judge_.JudgePromptness();
@@ -152,12 +152,13 @@ RunResult ClusterWorld::Run() {
 std::unique_ptr<ClusterHost> ClusterWorld::MakeHost() {
   return std::make_unique<ClusterHost>(
       run_.world, run_.network, run_.record,
-      ClusterHostOptions{.founders = run_.options.nodes,
+      ClusterHostOptions{.initial_nodes = run_.options.nodes,
                          .spares = run_.options.spares,
                          .machine = run_.options.machine,
                          .node = run_.options.node,
                          .engine = run_.options.engine,
-                         .gateway = run_.options.gateway},
+                         .real_leveldb = run_.options.real_leveldb,
+                         .server = run_.options.server},
       ClusterHost::Events{
           .died =
               [this](NodeIndex node) {
@@ -249,10 +250,10 @@ void ClusterWorld::AwaitHaltOrRecovery() {
 }
 
 // A split may be under way, whose parent has given slots to a child that is about to start.
-void ClusterWorld::CheckArcs() {
+void ClusterWorld::CheckSlotRanges() {
   const Duration end = run_.world.now() + seconds(5);
-  while (!run_.record.failed() && !shards_.WhatArcsLack().empty()) {
-    if (run_.world.now() >= end) return run_.record.Fail(shards_.WhatArcsLack());
+  while (!run_.record.failed() && !shards_.WhatSlotRangesLack().empty()) {
+    if (run_.world.now() >= end) return run_.record.Fail(shards_.WhatSlotRangesLack());
     runner_.RunUntil(run_.world.now() + milliseconds(100));
   }
 }

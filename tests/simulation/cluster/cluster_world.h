@@ -54,7 +54,7 @@ class ClusterWorld {
   // Repeats `act` until the safety phase ends, `interval` apart on average.
   void EachTime(Duration interval, std::function<void()> act);
   void AwaitHaltOrRecovery();
-  void CheckArcs();
+  void CheckSlotRanges();
   void JudgeHistory();
   uint64_t Acknowledged() const;
   RunResult Result() const;

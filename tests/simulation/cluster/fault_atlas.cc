@@ -11,9 +11,9 @@ namespace flotilla::simulation {
 
 namespace {
 
-constexpr std::string_view kFolder = "/data";
-constexpr std::string_view kLogFolder = "/data/log/";
-constexpr std::string_view kStateFolder = "/data/shards/";
+constexpr std::string_view kDir = "/data";
+constexpr std::string_view kLogDir = "/data/log/";
+constexpr std::string_view kStateDir = "/data/shards/";
 
 std::string_view PowerNote(bool crash) { return crash ? ", which is off" : ""; }
 
@@ -40,10 +40,10 @@ uint64_t VouchedBytes(std::string_view segment) {
   return voucher == begins.end() ? 0 : voucher->second;
 }
 
-std::vector<DamagePlace> DamagePlaces(const SimDisk& disk, const std::string& folder) {
+std::vector<DamagePlace> DamagePlaces(const SimDisk& disk, const std::string& dir) {
   std::vector<DamagePlace> places;
   std::vector<DamagePlace> segments;
-  for (const std::string& path : disk.FilesBelow(folder)) {
+  for (const std::string& path : disk.FilesBelow(dir)) {
     const DamagePlace whole = {.path = path, .size = disk.Peek(path).size()};
     const std::string_view name = std::string_view(path).substr(path.rfind('/') + 1);
     if (storage::ParseSegmentFileName(name).has_value()) {
@@ -91,10 +91,10 @@ void FaultAtlas::Damage(Random& random) {
 void FaultAtlas::CarryOut(Kind kind, NodeIndex node, Random& random) {
   SimMachine& machine = *world_.machines[node];
   if (kind == Kind::kWipe) {
-    const auto left =
-        static_cast<uint64_t>(options_.founders) -
-        static_cast<uint64_t>(std::distance(wiped_.begin(), wiped_.lower_bound(options_.founders)));
-    if (node < options_.founders && left <= 1) return;
+    const auto left = static_cast<uint64_t>(options_.initial_nodes) -
+                      static_cast<uint64_t>(std::distance(
+                          wiped_.begin(), wiped_.lower_bound(options_.initial_nodes)));
+    if (node < options_.initial_nodes && left <= 1) return;
     world_.nemesis.Crash(node, true);
     machine.disk().Wipe();
     world_.on_wipe(node);
@@ -109,12 +109,12 @@ void FaultAtlas::CarryOut(Kind kind, NodeIndex node, Random& random) {
   damaged_.insert(node);
   const bool log = random.Chance(1, 2);
   if (log) may_stay_down_.insert(node);
-  machine.disk().MisdirectNextWrite(std::string(log ? kLogFolder : kStateFolder), log);
+  machine.disk().MisdirectNextWrite(std::string(log ? kLogDir : kStateDir), log);
 }
 
 void FaultAtlas::Hit(Kind kind, NodeIndex node, Random& random) {
   SimDisk& disk = world_.machines[node]->disk();
-  const std::vector<DamagePlace> places = DamagePlaces(disk, std::string(kFolder));
+  const std::vector<DamagePlace> places = DamagePlaces(disk, std::string(kDir));
   if (places.empty()) return;
   const bool is_first = damaged_.insert(node).second;
   // As often as not what was written last to the log, if to any: of what is older, the state mostly
@@ -123,7 +123,7 @@ void FaultAtlas::Hit(Kind kind, NodeIndex node, Random& random) {
   const bool recent = random.Chance(1, 2);
   const DamagePlace& place = recent ? places.back() : random.Pick(places);
   // One damaged place costs no node, wherever it is; several may.
-  if (!place.path.starts_with(kStateFolder) && !is_first) may_stay_down_.insert(node);
+  if (!place.path.starts_with(kStateDir) && !is_first) may_stay_down_.insert(node);
   const uint64_t span = recent ? std::min(place.size, kRecentBytes) : place.size;
   const uint64_t offset = place.size - 1 - random.Below(span);
   // A node whose log cannot be read stays down, so that nothing more comes of that run's damage.

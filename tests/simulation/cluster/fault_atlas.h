@@ -31,9 +31,9 @@ namespace flotilla::simulation {
 struct FaultAtlasOptions {
   Duration damage{};  // mean time between; zero: never
   // A machine may also lose its whole disk; of these, the first ones, one keeps it: when all of
-  // them had nothing left, nothing would keep them from founding another cluster.
+  // them had nothing left, nothing would keep them from bootstrapping another cluster.
   bool wipes = false;
-  NodeIndex founders = 0;
+  NodeIndex initial_nodes = 0;
   bool beyond = false;  // any machine, at any time
 };
 
@@ -47,8 +47,8 @@ struct DamagePlace {
 // How much of a log segment something later in it vouches for, durably; of the newest segment of a
 // log that may be in use.
 uint64_t VouchedBytes(std::string_view segment);
-// What may be damaged in the data folder of a node.
-std::vector<DamagePlace> DamagePlaces(const SimDisk& disk, const std::string& folder);
+// What may be damaged in the data directory of a node.
+std::vector<DamagePlace> DamagePlaces(const SimDisk& disk, const std::string& dir);
 
 class FaultAtlas {
  public:

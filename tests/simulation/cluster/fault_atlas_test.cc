@@ -50,7 +50,7 @@ TEST(VouchedBytes, EndBeforeWhatCannotBeRead) {
 }
 
 void Put(SimDisk& disk, const std::string& path, std::string_view contents) {
-  ASSERT_TRUE(disk.CreateFolder(ParentFolder(path)).ok());
+  ASSERT_TRUE(disk.CreateDir(ParentDir(path)).ok());
   const auto file = disk.Open(path, OpenMode::kCreateOrReuse);
   ASSERT_TRUE(file.ok());
   ASSERT_TRUE((*file)->Write(0, contents).ok());
@@ -114,22 +114,22 @@ TEST_F(FaultAtlasTest, OneMachineOnlyIsDamagedHoweverOften) {
 
 TEST_F(FaultAtlasTest, NothingIsDamagedThatTheOthersCannotSpare) {
   can_spare_ = false;
-  Run({.damage = milliseconds(500), .wipes = true, .founders = 5});
+  Run({.damage = milliseconds(500), .wipes = true, .initial_nodes = 5});
   EXPECT_GT(quiet_.faults.count(), 100u);
   EXPECT_EQ(Damaged(), 0u);
   EXPECT_FALSE(atlas_->any_damaged());
 }
 
 TEST_F(FaultAtlasTest, AWipedDiskIsEmptyAndLeftAlone) {
-  Run({.damage = milliseconds(500), .wipes = true, .founders = 5});
+  Run({.damage = milliseconds(500), .wipes = true, .initial_nodes = 5});
   ASSERT_EQ(atlas_->wiped().size(), 1u);
   EXPECT_TRUE(quiet_.machines[*atlas_->wiped().begin()]->disk().FilesBelow("/").empty());
   EXPECT_EQ(Damaged(), 1u);
 }
 
-TEST_F(FaultAtlasTest, BeyondItAllMachinesAreDamagedAndOneFounderIsNotWiped) {
+TEST_F(FaultAtlasTest, BeyondItAllMachinesAreDamagedAndOneInitialNodeIsNotWiped) {
   can_spare_ = false;
-  Run({.damage = milliseconds(500), .wipes = true, .founders = 4, .beyond = true});
+  Run({.damage = milliseconds(500), .wipes = true, .initial_nodes = 4, .beyond = true});
   EXPECT_EQ(Damaged(), 5u);
   EXPECT_EQ(atlas_->wiped().size(), 4u);
   EXPECT_TRUE(atlas_->wiped().contains(4)) << "it founded nothing";

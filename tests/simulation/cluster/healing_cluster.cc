@@ -49,12 +49,13 @@ void HealingCluster::MakeHost(ClusterHost::Events events) {
   };
   const ClusterWorldOptions& options = run_.options;
   run_.host = std::make_unique<ClusterHost>(run_.world, run_.network, run_.record,
-                                            ClusterHostOptions{.founders = options.nodes,
+                                            ClusterHostOptions{.initial_nodes = options.nodes,
                                                                .spares = options.spares,
                                                                .machine = options.machine,
                                                                .node = options.node,
                                                                .engine = options.engine,
-                                                               .gateway = options.gateway},
+                                                               .real_leveldb = options.real_leveldb,
+                                                               .server = options.server},
                                             std::move(events));
 }
 
@@ -103,7 +104,7 @@ void HealingCluster::Form(NodeIndex count) {
 bool HealingCluster::KnowEachOther(NodeIndex count) const {
   for (NodeIndex node = 0; node < count; ++node) {
     const node::Node* const running = run_.host->node(node);
-    if (running == nullptr || running->Status().directory.nodes.size() < count) return false;
+    if (running == nullptr || running->Status().metadata.nodes.size() < count) return false;
   }
   return true;
 }

@@ -99,7 +99,7 @@ void RefusedSends::NoteRefusal(NodeIndex from, std::string_view envelope) {
     }
     if (std::holds_alternative<node::WriteAnswer>(item)) world_.record.Mark("refused.write_answer");
     if (std::holds_alternative<node::SnapshotData>(item)) world_.record.Mark("refused.snapshot");
-    if (std::holds_alternative<node::DirectoryReport>(item)) world_.record.Mark("refused.report");
+    if (std::holds_alternative<node::MetadataReport>(item)) world_.record.Mark("refused.report");
   };
   // The oracle has judged whether the envelope can be read.
   (void)node::ReadEnvelope(envelope, MonoTime(), note);

@@ -191,7 +191,7 @@ void Nemesis::DieAtDiskCall(Random& random) {
   // One third each: at any call; with a write not synced yet, so that it may be torn; between steps
   // that are rare and belong together, as a name and what it names.
   constexpr DiskCall kRare[] = {DiskCall::kName, DiskCall::kRemove, DiskCall::kRemoveTree,
-                                DiskCall::kSyncFolder};
+                                DiskCall::kSyncDir};
   const uint64_t where = random.Below(3);
   const DiskCall kind = kRare[random.Below(std::size(kRare))];
   const uint64_t more = random.Below(4);

@@ -148,8 +148,8 @@ TEST(Nemesis, AHealedNetworkHasNoBlockedLink) {
 }
 
 TEST(Nemesis, ASwizzleEndsWithAllLinksMended) {
-  BusyWorld busy({.swizzle = seconds(1000), .partition_mean = milliseconds(500)});
-  busy.world_.RunFor(seconds(5000));
+  BusyWorld busy({.swizzle = seconds(100), .partition_mean = milliseconds(50)});
+  busy.world_.RunFor(seconds(500));
   EXPECT_TRUE(busy.Seen("nemesis.partition.swizzle"));
   EXPECT_GT(busy.network_.counts().delivered, 10 * busy.network_.counts().blocked);
 }

@@ -237,7 +237,7 @@ void AddAnswer(const HistoryCall& call, HistoryJson& line) {
 }
 
 // What did not happen because of what was there is called a failure. Returns whether this did.
-bool AddObstacle(const HistoryCall& call, HistoryJson& line) {
+bool AddBlocker(const HistoryCall& call, HistoryJson& line) {
   if (call.fate != OpFate::kOk) return false;
   if (call.refusal != Refusal::kNone) {
     line["error"] = NameOf(call.refusal);
@@ -259,7 +259,7 @@ bool AddObstacle(const HistoryCall& call, HistoryJson& line) {
 
 // `line` says that it is an answer.
 void AddCompletion(const HistoryCall& call, HistoryJson& line) {
-  if (AddObstacle(call, line)) {
+  if (AddBlocker(call, line)) {
     line["type"] = "fail";
     return;
   }

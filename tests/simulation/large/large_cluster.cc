@@ -9,7 +9,7 @@
 #include <variant>
 
 #include "absl/strings/str_format.h"
-#include "kv/directory/directory.h"
+#include "kv/metadata/metadata.h"
 #include "sharding/cluster_settings.h"
 
 namespace flotilla::simulation {
@@ -29,8 +29,8 @@ constexpr uint64_t kFirstChildId = 900'000;
 
 ClusterHostOptions HostOptionsOf(const LargeCluster::Options& cluster) {
   ClusterHostOptions options;
-  options.founders = cluster.founders;
-  options.spares = cluster.machines - cluster.founders;
+  options.initial_nodes = cluster.initial_nodes;
+  options.spares = cluster.machines - cluster.initial_nodes;
   options.checks_messages = false;
   options.machine.work_delay_mean = options.machine.done_delay_mean = microseconds(50);
   options.machine.disk.sync_latency_mean = microseconds(500);
@@ -38,7 +38,8 @@ ClusterHostOptions HostOptionsOf(const LargeCluster::Options& cluster) {
   options.node.initial_shards = cluster.shards;
   options.node.replicas = kZones;
   options.node.balance = true;
-  options.node.initial_settings = sharding::SettingsOfNewCluster(cluster.shards, cluster.founders);
+  options.node.initial_settings =
+      sharding::SettingsOfNewCluster(cluster.shards, cluster.initial_nodes);
   // All disks are in the memory of one process.
   options.node.log.segment_bytes = 256 << 10;
   return options;
@@ -50,7 +51,9 @@ SimClientOptions WithoutWorkers() {
   return options;
 }
 
-uint32_t SlotsIn(const sharding::Arc& arc) { return arc.last.value - arc.first.value + 1U; }
+uint32_t SlotsIn(const sharding::SlotRange& slot_range) {
+  return slot_range.last.value - slot_range.first.value + 1U;
+}
 
 bool Leads(const node::ReplicaStatus& replica) { return replica.raft.role == raft::Role::kLeader; }
 
@@ -76,7 +79,7 @@ LargeCluster::LargeCluster(const Options& options)
                     .history = history_,
                     .next_process = next_process_,
                     .endpoints = {ClientEndpoint(0), ClientEndpoint(1), ClientEndpoint(2)},
-                    .directory = MachineAt},
+                    .resolver = MachineAt},
       visitor_(client_options_, surroundings_, options.machines, [] {}),
       client_(client_options_, surroundings_, options.machines + 1, [] {}),
       writers_(client_, record_, world_.Stream("writers")),
@@ -92,7 +95,6 @@ ClusterHost::Events LargeCluster::HostEvents() {
   };
   events.starting = [](NodeIndex node, node::NodeOptions& options) {
     options.zone = "zone-" + std::to_string(node % kZones);
-    return nullptr;
   };
   events.logged_fields = [this](NodeIndex node, std::string_view event, auto fields) {
     if (event != "snapshot_installed") return;
@@ -103,10 +105,10 @@ ClusterHost::Events LargeCluster::HostEvents() {
 }
 
 void LargeCluster::OnSnapshotInstalled(NodeIndex node, ShardId shard) {
-  if (shard == kv::kDirectoryShard) return;
+  if (shard == kv::kMetadataShard) return;
   const node::ReplicaStatus replica = host_.ReplicaOf(node, shard).value();
   const bool votes = replica.raft.configuration.IsVoter(replica.raft.self.replica);
-  (votes ? copied_.caught_up : copied_.moved) += SlotsIn(replica.arc);
+  (votes ? copied_.caught_up : copied_.moved) += SlotsIn(replica.slot_range);
 }
 
 void LargeCluster::StartNodes(NodeIndex nodes) {
@@ -122,7 +124,7 @@ void LargeCluster::StartNodes(NodeIndex nodes) {
     for (NodeIndex node = 0; node < nodes_; ++node) {
       if (host_.node(node) == nullptr) return false;
       const node::NodeStatus status = host_.node(node)->Status();
-      if (status.directory.nodes.size() < nodes_ || status.connected.size() + 1 < nodes_) {
+      if (status.metadata.nodes.size() < nodes_ || status.connected.size() + 1 < nodes_) {
         return false;
       }
     }
@@ -158,8 +160,8 @@ void LargeCluster::SplitInto(uint32_t shards) {
 void LargeCluster::AskForSplits(const std::set<sharding::Slot>& cuts) {
   for (NodeIndex node = 0; node < nodes_; ++node) {
     for (const node::ReplicaStatus& replica : ReplicasOn(node)) {
-      const auto first = cuts.upper_bound(replica.arc.first);
-      const auto end = cuts.upper_bound(replica.arc.last);
+      const auto first = cuts.upper_bound(replica.slot_range.first);
+      const auto end = cuts.upper_bound(replica.slot_range.last);
       if (!Leads(replica) || first == end) continue;
       const sharding::Slot at = *std::next(first, std::distance(first, end) / 2);
       const kv::SplitShard split{.child = ShardId(kFirstChildId + at.value),
@@ -203,7 +205,7 @@ void LargeCluster::Await(std::string_view what, absl::FunctionRef<bool()> condit
 void LargeCluster::AwaitBalance() {
   const auto is_settled = [this] {
     const std::optional<NodeIndex> leader = FindMetadataLeader();
-    return leader.has_value() && host_.node(*leader)->Status().directory.under_way.empty() &&
+    return leader.has_value() && host_.node(*leader)->Status().metadata.under_way.empty() &&
            IsBalanced();
   };
   Await("the balancer", is_settled, kSurveyInterval);
@@ -217,7 +219,7 @@ bool LargeCluster::IsBalanced() const {
   for (NodeIndex node = 0; node < nodes_; ++node) {
     const node::NodeStatus status = host_.node(node)->Status();
     std::vector<node::ReplicaStatus> replicas = status.replicas;
-    if (status.directory.replica.has_value()) replicas.push_back(*status.directory.replica);
+    if (status.metadata.replica.has_value()) replicas.push_back(*status.metadata.replica);
     for (const node::ReplicaStatus& replica : replicas) {
       if (!HasOneVoterInEachZone(replica.raft.configuration)) return false;
     }
@@ -278,7 +280,7 @@ std::vector<sharding::Slot> LargeCluster::FirstSlots() const {
   std::set<sharding::Slot> firsts;
   for (NodeIndex node = 0; node < nodes_; ++node) {
     for (const node::ReplicaStatus& replica : ReplicasOn(node)) {
-      if (Leads(replica)) firsts.insert(replica.arc.first);
+      if (Leads(replica)) firsts.insert(replica.slot_range.first);
     }
   }
   return {firsts.begin(), firsts.end()};
@@ -286,7 +288,7 @@ std::vector<sharding::Slot> LargeCluster::FirstSlots() const {
 
 uint64_t LargeCluster::SlotsOn(NodeIndex node) const {
   uint64_t slots = 0;
-  for (const node::ReplicaStatus& replica : ReplicasOn(node)) slots += SlotsIn(replica.arc);
+  for (const node::ReplicaStatus& replica : ReplicasOn(node)) slots += SlotsIn(replica.slot_range);
   return slots;
 }
 

@@ -29,9 +29,9 @@ class LargeCluster {
  public:
   struct Options {
     uint64_t seed = 1;
-    NodeIndex founders = 0;
+    NodeIndex initial_nodes = 0;
     NodeIndex machines = 0;
-    uint32_t shards = 0;            // at the founding
+    uint32_t shards = 0;            // at the bootstrap
     std::FILE* progress = nullptr;  // may be null
   };
   // The data in installed snapshots, in slots.

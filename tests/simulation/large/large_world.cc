@@ -41,20 +41,20 @@ double LeastToGrow(NodeIndex from, NodeIndex to) {
   return slots;
 }
 
-// One cluster from its founding on. The phases add their figures to the result.
+// One cluster from its bootstrap on. The phases add their figures to the result.
 class LargeRun {
  public:
-  LargeRun(const LargeWorldOptions& options, NodeIndex founders, LargeWorldResult& result)
+  LargeRun(const LargeWorldOptions& options, NodeIndex initial_nodes, LargeWorldResult& result)
       : shards_per_node_(options.shards_per_node),
         result_(result),
         cluster_({.seed = options.seed,
-                  .founders = founders,
+                  .initial_nodes = initial_nodes,
                   .machines = options.sizes.back(),
-                  .shards = founders * options.shards_per_node,
+                  .shards = initial_nodes * options.shards_per_node,
                   .progress = options.progress}) {
-    cluster_.Say(
-        absl::StrFormat("form: %d nodes, %d shards", founders, founders * shards_per_node_));
-    cluster_.StartNodes(founders);
+    cluster_.Say(absl::StrFormat("form: %d nodes, %d shards", initial_nodes,
+                                 initial_nodes * shards_per_node_));
+    cluster_.StartNodes(initial_nodes);
     std::vector<sharding::Slot> all(sharding::kSlotCount);
     for (size_t slot = 0; slot < all.size(); ++slot) all[slot].value = static_cast<uint16_t>(slot);
     cluster_.WriteTo(all);
@@ -121,8 +121,8 @@ class LargeRun {
     cluster_.StartNodes(cluster_.nodes());
   }
 
-  // The first nodes include those that the clients were given, and the metadata shard's founders.
-  // Replicas that the zone's loss has moved count here, and none of them had to move.
+  // The first nodes include those that the clients were given, and the metadata shard's initial
+  // nodes. Replicas that the zone's loss has moved count here, and none of them had to move.
   void DrainATenth() {
     const NodeIndex count = (cluster_.nodes() + 9) / 10;
     cluster_.Say(absl::StrFormat("drain: %d nodes", count));

@@ -1,5 +1,5 @@
-// The large world (docs/testing.md): a cluster grows, loses a zone, has nodes drained and restarts,
-// under checked writes. It measures what the cluster costs at each size.
+// The large world (docs/simulation.md): a cluster grows, loses a zone, has nodes drained and
+// restarts, under checked writes. It measures what the cluster costs at each size.
 #ifndef FLOTILLA_TESTS_SIMULATION_LARGE_LARGE_WORLD_H_
 #define FLOTILLA_TESTS_SIMULATION_LARGE_LARGE_WORLD_H_
 

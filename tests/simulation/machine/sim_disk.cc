@@ -125,7 +125,7 @@ class SimDisk::OpenFile : public File {
   absl::Status Begin(DiskCall call) const {
     if (epoch_ != disk_.epoch_) return Dead();
     if (closed_) return absl::InternalError("the file is closed");
-    return disk_.Begin(call);
+    return disk_.Begin(call, path_);
   }
 
   absl::Status BeginWrite() const {
@@ -174,9 +174,9 @@ SimDisk::SimDisk(uint64_t seed, const SimDiskOptions& options) : options_(option
 SimDisk::~SimDisk() = default;
 
 absl::StatusOr<std::unique_ptr<File>> SimDisk::Open(const std::string& path, OpenMode mode) {
-  FLOTILLA_RETURN_IF_ERROR(Begin(DiskCall::kRead));
+  FLOTILLA_RETURN_IF_ERROR(Begin(DiskCall::kRead, path));
   SimFileNode::Ptr node = tree_.Find(path);
-  if (node != nullptr && node->is_folder) return absl::InvalidArgumentError(path + ": is a folder");
+  if (node != nullptr && node->is_dir) return absl::InvalidArgumentError(path + ": is a folder");
   if (node != nullptr && mode == OpenMode::kCreate) {
     return absl::AlreadyExistsError(path + ": exists");
   }
@@ -193,25 +193,25 @@ absl::StatusOr<bool> SimDisk::Exists(const std::string& path) {
   return tree_.Find(path) != nullptr;
 }
 
-absl::StatusOr<std::vector<std::string>> SimDisk::List(const std::string& folder) {
+absl::StatusOr<std::vector<std::string>> SimDisk::List(const std::string& dir) {
   FLOTILLA_RETURN_IF_ERROR(Begin(DiskCall::kRead));
-  const SimFileNode::Ptr node = tree_.Find(folder);
-  if (node == nullptr) return NotFound(folder);
-  if (!node->is_folder) return absl::InvalidArgumentError(folder + ": is not a folder");
+  const SimFileNode::Ptr node = tree_.Find(dir);
+  if (node == nullptr) return NotFound(dir);
+  if (!node->is_dir) return absl::InvalidArgumentError(dir + ": is not a folder");
   std::vector<std::string> names;
   for (const auto& [name, child] : node->names) names.push_back(name);
   return names;
 }
 
 absl::Status SimDisk::Remove(const std::string& path) {
-  FLOTILLA_RETURN_IF_ERROR(Begin(DiskCall::kRemove));
+  FLOTILLA_RETURN_IF_ERROR(Begin(DiskCall::kRemove, path));
   return tree_.Remove(path);
 }
 
-absl::Status SimDisk::RemoveTree(const std::string& folder) {
+absl::Status SimDisk::RemoveTree(const std::string& dir) {
   FLOTILLA_RETURN_IF_ERROR(Begin(DiskCall::kRemoveTree));
-  if (tree_watcher_ != nullptr) tree_watcher_(folder);
-  return tree_.RemoveTree(folder);
+  if (tree_watcher_ != nullptr) tree_watcher_(dir);
+  return tree_.RemoveTree(dir);
 }
 
 absl::Status SimDisk::Rename(const std::string& from, const std::string& to) {
@@ -220,32 +220,32 @@ absl::Status SimDisk::Rename(const std::string& from, const std::string& to) {
 }
 
 absl::Status SimDisk::Link(const std::string& from, const std::string& to) {
-  FLOTILLA_RETURN_IF_ERROR(Begin(DiskCall::kName));
+  FLOTILLA_RETURN_IF_ERROR(Begin(DiskCall::kName, to));
   return tree_.Link(from, to);
 }
 
-absl::Status SimDisk::CreateFolder(const std::string& folder) {
+absl::Status SimDisk::CreateDir(const std::string& dir) {
   FLOTILLA_RETURN_IF_ERROR(Begin(DiskCall::kName));
-  for (size_t end = folder.find('/', 1);; end = folder.find('/', end + 1)) {
-    const std::string part = folder.substr(0, end);
+  for (size_t end = dir.find('/', 1);; end = dir.find('/', end + 1)) {
+    const std::string part = dir.substr(0, end);
     const SimFileNode::Ptr node = tree_.Find(part);
-    if (node != nullptr && !node->is_folder) return absl::AlreadyExistsError(part + ": is a file");
+    if (node != nullptr && !node->is_dir) return absl::AlreadyExistsError(part + ": is a file");
     if (node == nullptr) {
       auto created = std::make_shared<SimFileNode>();
-      created->is_folder = true;
+      created->is_dir = true;
       FLOTILLA_RETURN_IF_ERROR(tree_.Create(part, std::move(created)));
     }
     if (end == std::string::npos) return absl::OkStatus();
   }
 }
 
-absl::Status SimDisk::SyncDir(const std::string& folder) {
-  FLOTILLA_RETURN_IF_ERROR(Begin(DiskCall::kSyncFolder));
+absl::Status SimDisk::SyncDir(const std::string& dir) {
+  FLOTILLA_RETURN_IF_ERROR(Begin(DiskCall::kSyncDir));
   if (DrawFault(fail_next_sync_, options_.sync_error)) {
     ++counts_.sync_errors;
-    return IoError("sync of " + folder);
+    return IoError("sync of " + dir);
   }
-  return tree_.SyncFolder(folder);
+  return tree_.SyncDir(dir);
 }
 
 absl::StatusOr<uint64_t> SimDisk::FreeBytes(const std::string&) {
@@ -307,14 +307,14 @@ void SimDisk::DieAfterCall(DiskCall kind, uint64_t k, uint64_t more, std::functi
 
 absl::Status SimDisk::FlipBit(const std::string& path, uint64_t byte_offset, uint32_t bit) {
   const SimFileNode::Ptr node = tree_.Find(path);
-  if (node == nullptr || node->is_folder) return NotFound(path);
+  if (node == nullptr || node->is_dir) return NotFound(path);
   node->image.FlipBit(byte_offset, bit);
   return absl::OkStatus();
 }
 
 absl::Status SimDisk::LoseSector(const std::string& path, uint64_t offset) {
   const SimFileNode::Ptr node = tree_.Find(path);
-  if (node == nullptr || node->is_folder) return NotFound(path);
+  if (node == nullptr || node->is_dir) return NotFound(path);
   node->image.LoseSector(offset);
   return absl::OkStatus();
 }
@@ -371,13 +371,13 @@ void SimDisk::BringStrayHome() {
   }
 }
 
-std::vector<std::string> SimDisk::FilesBelow(const std::string& folder) const {
+std::vector<std::string> SimDisk::FilesBelow(const std::string& dir) const {
   std::vector<std::string> paths;
-  const SimFileNode::Ptr node = tree_.Find(folder);
-  if (node == nullptr || !node->is_folder) return paths;
+  const SimFileNode::Ptr node = tree_.Find(dir);
+  if (node == nullptr || !node->is_dir) return paths;
   for (const auto& [name, child] : node->names) {
-    const std::string path = JoinPath(folder, name);
-    if (!child->is_folder) {
+    const std::string path = JoinPath(dir, name);
+    if (!child->is_dir) {
       paths.push_back(path);
       continue;
     }
@@ -404,14 +404,15 @@ Duration SimDisk::LatencyOf(DiskCall call) const {
     case DiskCall::kRead:
       return options_.read_latency_mean;
     case DiskCall::kSync:
-    case DiskCall::kSyncFolder:
+    case DiskCall::kSyncDir:
       return options_.sync_latency_mean;
     default:
       return options_.write_latency_mean;
   }
 }
 
-absl::Status SimDisk::Begin(DiskCall call) {
+absl::Status SimDisk::Begin(DiskCall call, std::string_view path) {
+  if (inspections > 0) return absl::OkStatus();
   if (dead_) return Dead();
   ++calls_;
   if (calls_ == die_at_call_) {
@@ -422,6 +423,8 @@ absl::Status SimDisk::Begin(DiskCall call) {
   if (omen_.left > 0 && call == omen_.kind && --omen_.left == 0) {
     die_at_call_ = calls_ + 1 + omen_.more;
   }
+  // Hundreds of tiny tables stand for a few real ones.
+  if (path.ends_with(".ldb")) return absl::OkStatus();
   const Duration mean = LatencyOf(call);
   if (mean > Duration::zero()) latency_ += random_.Exponential(mean);
   if (options_.stall > 0 && random_.Chance(options_.stall, 1'000'000)) {
@@ -443,6 +446,7 @@ void SimDisk::Forget() {
 }
 
 bool SimDisk::DrawFault(bool& one_shot, uint32_t per_million) {
+  if (inspections > 0) return false;
   if (std::exchange(one_shot, false)) return true;
   return per_million > 0 && random_.Chance(per_million, 1'000'000);
 }

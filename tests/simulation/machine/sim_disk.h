@@ -1,6 +1,6 @@
 // A Disk in memory that behaves as badly as real ones: contents survive a crash only when synced,
-// names only when their folder was (sim_folder_tree.h), and every kind of fault can be asked for or
-// drawn. With default options it is honest: no fault, no latency; for unit tests of storage.
+// names only when their directory was (sim_dir_tree.h), and every kind of fault can be asked for
+// or drawn. With default options it is honest: no fault, no latency; for unit tests of storage.
 //
 //   SimDisk disk(seed);
 //   ... use it ...
@@ -23,7 +23,7 @@
 
 #include "base/disk.h"
 #include "base/random.h"
-#include "tests/simulation/machine/sim_folder_tree.h"
+#include "tests/simulation/machine/sim_dir_tree.h"
 
 namespace flotilla::simulation {
 
@@ -59,7 +59,7 @@ struct SimDiskOptions {
 };
 
 // What a process asks of its disk.
-enum class DiskCall : uint8_t { kRead, kWrite, kSync, kName, kRemove, kRemoveTree, kSyncFolder };
+enum class DiskCall : uint8_t { kRead, kWrite, kSync, kName, kRemove, kRemoveTree, kSyncDir };
 
 class SimDisk : public Disk {
  public:
@@ -68,14 +68,14 @@ class SimDisk : public Disk {
 
   absl::StatusOr<std::unique_ptr<File>> Open(const std::string& path, OpenMode mode) override;
   absl::StatusOr<bool> Exists(const std::string& path) override;
-  absl::StatusOr<std::vector<std::string>> List(const std::string& folder) override;
+  absl::StatusOr<std::vector<std::string>> List(const std::string& dir) override;
   absl::Status Remove(const std::string& path) override;
-  absl::Status RemoveTree(const std::string& folder) override;
+  absl::Status RemoveTree(const std::string& dir) override;
   absl::Status Rename(const std::string& from, const std::string& to) override;
   absl::Status Link(const std::string& from, const std::string& to) override;
-  absl::Status CreateFolder(const std::string& folder) override;
-  absl::Status SyncDir(const std::string& folder) override;
-  absl::StatusOr<uint64_t> FreeBytes(const std::string& folder) override;
+  absl::Status CreateDir(const std::string& dir) override;
+  absl::Status SyncDir(const std::string& dir) override;
+  absl::StatusOr<uint64_t> FreeBytes(const std::string& dir) override;
   absl::StatusOr<std::unique_ptr<FileLock>> Lock(const std::string& path) override;
 
   void SetOptions(const SimDiskOptions& options) { options_ = options; }
@@ -116,15 +116,23 @@ class SimDisk : public Disk {
   void MisdirectNextWrite(std::string prefix, bool until_vouched);
 
   // Nothing is left. No file may be open.
-  void Wipe() { tree_ = SimFolderTree(); }
+  void Wipe() { tree_ = SimDirTree(); }
+
+  // While one lives, calls to any disk take no time, are not counted and meet no new fault. It lets
+  // a check read through an engine.
+  class Inspection {
+   public:
+    Inspection() { ++inspections; }
+    ~Inspection() { --inspections; }
+  };
 
   // For the harness: neither calls of the disk nor subject to its faults. Paths ascend.
-  std::vector<std::string> FilesBelow(const std::string& folder) const;
+  std::vector<std::string> FilesBelow(const std::string& dir) const;
   // What readers of the file see; empty when there is none.
   std::string_view Peek(const std::string& path) const;
   const DiskCounts& counts() const { return counts_; }
   // `watcher` is called just before RemoveTree takes effect.
-  void WatchTreeRemovals(std::function<void(const std::string& folder)> watcher) {
+  void WatchTreeRemovals(std::function<void(const std::string& dir)> watcher) {
     tree_watcher_ = std::move(watcher);
   }
 
@@ -169,14 +177,16 @@ class SimDisk : public Disk {
   void NoteSync(const SimFileNode::Ptr& file);
   void BringStrayHome();
   // Counts a call; an error when the machine is dead or dies of it.
-  absl::Status Begin(DiskCall call);
+  absl::Status Begin(DiskCall call, std::string_view path = {});
   Duration LatencyOf(DiskCall call) const;
   void Forget();
   bool DrawFault(bool& one_shot, uint32_t per_million);
 
+  static inline int inspections = 0;
+
   SimDiskOptions options_;
   Random random_;
-  SimFolderTree tree_;
+  SimDirTree tree_;
   std::set<std::string> locks_;
   // Files opened in an earlier epoch are invalid.
   uint64_t epoch_ = 0;

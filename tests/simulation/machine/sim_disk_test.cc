@@ -25,7 +25,7 @@ void WriteDurably(Disk& disk, const std::string& path, std::string_view contents
   EXPECT_TRUE(file->Truncate(0).ok());
   EXPECT_TRUE(file->Write(0, contents).ok());
   EXPECT_TRUE(file->Sync().ok());
-  EXPECT_TRUE(disk.SyncDir(ParentFolder(path)).ok());
+  EXPECT_TRUE(disk.SyncDir(ParentDir(path)).ok());
 }
 
 std::string Contents(Disk& disk, const std::string& path) {
@@ -115,15 +115,15 @@ TEST_F(SimDiskTest, ANameThatWasNotSyncedIsLostWithItsSyncedContents) {
   EXPECT_EQ(disk_.Exists("f").value(), false);
 }
 
-TEST_F(SimDiskTest, ASyncedFileInAFolderWithoutADurableNameIsLost) {
-  ASSERT_TRUE(disk_.CreateFolder("a/b").ok());
+TEST_F(SimDiskTest, ASyncedFileInADirWithoutADurableNameIsLost) {
+  ASSERT_TRUE(disk_.CreateDir("a/b").ok());
   WriteDurably(disk_, "a/b/f", "x");
   ASSERT_TRUE(disk_.SyncDir("a").ok());
   disk_.Crash(CrashModel::LoseAllUnsynced());
   EXPECT_EQ(disk_.Exists("a").value(), false);
 }
 
-TEST_F(SimDiskTest, ARenameIsAtomicAndDurableWithItsFolder) {
+TEST_F(SimDiskTest, ARenameIsAtomicAndDurableWithItsDir) {
   WriteDurably(disk_, "new", "new");
   WriteDurably(disk_, "f", "old");
   ASSERT_TRUE(disk_.Rename("new", "f").ok());
@@ -279,7 +279,7 @@ TEST_F(SimDiskTest, AReadOfWhatWasChangedIsCounted) {
 
 TEST_F(SimDiskTest, AMisdirectedWriteLandsOnAnotherSectorAndLeavesTheOldData) {
   const std::string before(16 * kSector, 'a');
-  ASSERT_TRUE(disk_.CreateFolder("log").ok());
+  ASSERT_TRUE(disk_.CreateDir("log").ok());
   WriteDurably(disk_, "log/f", before);
   WriteDurably(disk_, "f", before);
   disk_.MisdirectNextWrite("log/", false);
@@ -329,7 +329,7 @@ TEST_F(SimDiskTest, AMisdirectedWriteThatNothingVouchesForIsFoundInItsPlaceAfter
 }
 
 TEST_F(SimDiskTest, TheHarnessLooksWithoutCallingTheDisk) {
-  ASSERT_TRUE(disk_.CreateFolder("a/b").ok());
+  ASSERT_TRUE(disk_.CreateDir("a/b").ok());
   WriteDurably(disk_, "a/b/f", "x");
   WriteDurably(disk_, "a/e", "y");
   WriteDurably(disk_, "g", "z");

@@ -22,8 +22,8 @@ struct CrashModel {
   uint32_t keep_new = 1;
   uint32_t zero = 0;
   uint32_t garbage = 0;
-  // Chance per mille that a change of a folder (a name created, renamed, linked, removed) which no
-  // SyncDir covered survives.
+  // Chance per mille that a change of a directory (a name created, renamed, linked, removed) which
+  // no SyncDir covered survives.
   uint32_t keep_name = 500;
 
   // Exactly what was synced is left.
@@ -34,7 +34,7 @@ struct CrashModel {
 struct CrashLoss {
   uint64_t sectors = 0;     // hold something else than what was written
   uint64_t torn_files = 0;  // hold one part of what was written and not another
-  uint64_t names = 0;       // changes of folders
+  uint64_t names = 0;       // changes of directories
 
   CrashLoss& operator+=(const CrashLoss& other);
 };

@@ -49,12 +49,12 @@ Frame ReadFrame(std::string_view bytes) {
 }  // namespace
 
 SimTransport::SimTransport(SimNetwork& network, NodeIndex self, Clock& clock, Executor& executor,
-                           Directory directory)
+                           Resolver resolver)
     : network_(network),
       self_(self),
       clock_(clock),
       executor_(executor),
-      directory_(std::move(directory)),
+      resolver_(std::move(resolver)),
       next_id_(static_cast<uint64_t>(clock.Now().time_since_epoch().count())) {}
 
 void SimTransport::Attach(node::PeerEvents& events, SimNetwork::Handler others) {
@@ -74,7 +74,7 @@ void SimTransport::Attach(node::PeerEvents& events, SimNetwork::Handler others) 
 }
 
 void SimTransport::SetPeer(NodeId node, const std::string& address) {
-  const std::optional<NodeIndex> machine = directory_(address);
+  const std::optional<NodeIndex> machine = resolver_(address);
   if (!machine.has_value()) return;
   Peer& peer = peers_[node];
   if (peer.dial != 0 && peer.machine == *machine) return;
@@ -116,7 +116,7 @@ bool SimTransport::Send(NodeId to, node::PeerChannel channel, std::string bytes)
 }
 
 void SimTransport::Exchange(const std::string& address, std::string hello, ExchangeDone done) {
-  const std::optional<NodeIndex> machine = directory_(address);
+  const std::optional<NodeIndex> machine = resolver_(address);
   const uint64_t id = next_id_++;
   exchanges_.emplace(id, std::move(done));
   if (machine.has_value()) SendControl(*machine, kExchange, id, hello);

@@ -23,11 +23,11 @@ namespace flotilla::simulation {
 class SimTransport : public node::PeerTransport {
  public:
   // Which machine listens at an address; none when nobody ever does.
-  using Directory = std::function<std::optional<NodeIndex>(const std::string& address)>;
+  using Resolver = std::function<std::optional<NodeIndex>(const std::string& address)>;
 
   // Everything outlives the transport. Attach before anything is sent.
   SimTransport(SimNetwork& network, NodeIndex self, Clock& clock, Executor& executor,
-               Directory directory);
+               Resolver resolver);
 
   // Begins to receive, on behalf of `events`. What comes by channels that are not the peers' goes
   // to `others`, who hears of lost machines as well; all on the executor.
@@ -84,7 +84,7 @@ class SimTransport : public node::PeerTransport {
   const NodeIndex self_;
   Clock& clock_;
   Executor& executor_;
-  const Directory directory_;
+  const Resolver resolver_;
   node::PeerEvents* events_ = nullptr;
   SimNetwork::Handler others_;
 

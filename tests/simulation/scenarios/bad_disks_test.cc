@@ -3,7 +3,7 @@
 #include <string>
 #include <vector>
 
-#include "kv/directory/directory.h"
+#include "kv/metadata/metadata.h"
 #include "tests/simulation/scenarios/scenario.h"
 #include "tests/simulation/scenarios/scenario_seeds.h"
 #include <gtest/gtest.h>
@@ -51,11 +51,11 @@ TEST_P(BadDisks, AnUnreadableSectorOfTheLogStopsNoNodeAndItsReplicasAreReplaced)
   }
 }
 
-// The shard's replica loses records; the directory's, on the same node and log, goes on.
+// The shard's replica loses records; the metadata shard's, on the same node and log, goes on.
 TEST_P(BadDisks, TheOtherReplicasOfTheNodeServeOn) {
   Scenario scenario(GetParam());
   scenario.Start();
-  // While the directory elects its first leader, its records share batches with the shard's.
+  // While the metadata shard elects its first leader, its records share batches with the shard's.
   scenario.RunFor(seconds(1));
   ScenarioClient& client = scenario.NewClient();
   client.Put("k", "in the lost sector");
@@ -63,8 +63,8 @@ TEST_P(BadDisks, TheOtherReplicasOfTheNodeServeOn) {
   scenario.AwaitAgreement();
   scenario.RunFor(seconds(1));
   const NodeIndex rotten = scenario.AnyBut({});
-  const auto directory = [&] { return scenario.ReplicaOf(rotten, kv::kDirectoryShard); };
-  const ReplicaId before = directory()->raft.self.replica;
+  const auto metadata = [&] { return scenario.ReplicaOf(rotten, kv::kMetadataShard); };
+  const ReplicaId before = metadata()->raft.self.replica;
   scenario.inspector().Excuse(rotten);
   scenario.PowerOff(rotten);
   SimDisk& disk = scenario.machine(rotten).disk();
@@ -75,10 +75,10 @@ TEST_P(BadDisks, TheOtherReplicasOfTheNodeServeOn) {
   }
   scenario.Restart(rotten);
   ASSERT_TRUE(scenario.Await([&] { return scenario.Seen("log_group_suspect") > 0; }));
-  ASSERT_TRUE(scenario.Await([&] { return directory().has_value(); }));
-  EXPECT_FALSE(directory()->failed);
+  ASSERT_TRUE(scenario.Await([&] { return metadata().has_value(); }));
+  EXPECT_FALSE(metadata()->failed);
   scenario.AwaitAgreement();
-  EXPECT_EQ(directory()->raft.self.replica, before) << "nobody had to replace it";
+  EXPECT_EQ(metadata()->raft.self.replica, before) << "nobody had to replace it";
 }
 
 INSTANTIATE_TEST_SUITE_P(Seeds, BadDisks, ScenarioSeeds());

@@ -147,8 +147,8 @@ TEST_P(JepsenFindings, WhoHasLostWhatItAcknowledgedNeverVotesAgain) {
 // Old files of the node: all segments of the log but the newest, and what the engine holds.
 std::vector<std::string> OldFiles(Scenario& scenario, NodeIndex node) {
   SimDisk& disk = scenario.machine(node).disk();
-  const auto list = [&disk](const std::string& folder) {
-    return disk.List(folder).value_or(std::vector<std::string>());
+  const auto list = [&disk](const std::string& dir) {
+    return disk.List(dir).value_or(std::vector<std::string>());
   };
   std::vector<std::string> files;
   for (const std::string& name : list("/data/log")) {

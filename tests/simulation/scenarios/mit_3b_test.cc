@@ -211,12 +211,12 @@ TEST_P(Mit3B, Count) {
   for (ScenarioClient* client : clients) EXPECT_TRUE(client->Await(seconds(5)));
   EXPECT_LE(scenario.traffic().count(MessageKind::kAppend), (kWrites + 1 + 3) * 3);
   // Quiet when nobody wants anything: heartbeats of two peers, 20 a second, and rounds for the
-  // freshness of stale reads, 5 a second for each node.
+  // freshness of stale reads and of the access policy, 5 a second of either for each node.
   scenario.AwaitAgreement();
   scenario.traffic().Forget();
   scenario.RunFor(seconds(1));
   EXPECT_LE(scenario.traffic().count(MessageKind::kAppend), 3u);
-  EXPECT_LE(scenario.traffic().count(MessageKind::kHeartbeat), 2u * (20 + 3 * 5));
+  EXPECT_LE(scenario.traffic().count(MessageKind::kHeartbeat), 2u * (20 + 3 * (5 + 5)));
   EXPECT_EQ(scenario.traffic().count(MessageKind::kVoteRequest), 0u);
 }
 

@@ -160,7 +160,7 @@ void RunConcurrent(uint64_t seed, const ShardedOptions& options, bool crashes) {
   for (uint64_t round = 0; round < 3; ++round) {
     const std::vector<sharding::ShardDescriptor> shards = scenario.Shards();
     const sharding::ShardDescriptor shard = scenario.random().Pick(shards);
-    const auto middle = (shard.arc.first.value + shard.arc.last.value) / 2;
+    const auto middle = (shard.slot_range.first.value + shard.slot_range.last.value) / 2;
     const ShardId child(100 + round);
     scenario.AskSplit(shard.shard, child, {static_cast<uint16_t>(middle)});
     if (crashes) {

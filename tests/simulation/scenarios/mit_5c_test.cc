@@ -1,9 +1,9 @@
 // Whoever plans the changes dies, is cut off, or is not alone, after parts 5B and 5C of the labs of
-// MIT 6.5840. The controller there is the directory's leader here, whose balancer plans.
+// MIT 6.5840. The controller there is the metadata leader here, whose balancer plans.
 #include <string>
 #include <vector>
 
-#include "kv/directory/directory.h"
+#include "kv/metadata/metadata.h"
 #include "tests/simulation/scenarios/scenario_seeds.h"
 #include "tests/simulation/scenarios/sharded_scenario.h"
 #include <gtest/gtest.h>
@@ -23,7 +23,7 @@ constexpr NodeIndex kDrained = 1;
 
 // Four nodes, of which one is to be emptied; some way into that.
 void BeginDrain(ShardedScenario& scenario) {
-  scenario.HandOver(kv::kDirectoryShard, 0);
+  scenario.HandOver(kv::kMetadataShard, 0);
   scenario.SetDuty(kDrained, sharding::NodeDuty::kDrain);
   scenario.AwaitDone("the first step", [&scenario] { return scenario.Seen("step_begun") > 0; });
   scenario.RunFor(milliseconds(scenario.random().Below(400)));
@@ -69,7 +69,7 @@ TEST_P(Mit5C, PartitionControllerJoin) {
   ShardedScenario scenario(GetParam(), {.spares = 1, .shards = 2, .balance = true});
   scenario.Found();
   scenario.StartClients();
-  scenario.HandOver(kv::kDirectoryShard, 0);
+  scenario.HandOver(kv::kMetadataShard, 0);
   scenario.Restart(3);
   scenario.AwaitDone("the registration", [&] { return scenario.KnownNodes().size() == 4; });
   scenario.Isolate(0);
@@ -85,7 +85,7 @@ void RunPartitionRecovery(uint64_t seed, bool unreliable, bool clerks) {
   if (clerks) scenario.StartClients();
   BeginDrain(scenario);
   for (int round = 0; round < 3; ++round) {
-    const std::optional<NodeIndex> leader = scenario.LeaderOf(kv::kDirectoryShard);
+    const std::optional<NodeIndex> leader = scenario.LeaderOf(kv::kMetadataShard);
     if (leader.has_value()) scenario.Isolate(*leader);
     scenario.RunFor(seconds(6) + milliseconds(scenario.random().Below(1'000)));
     scenario.Heal();

@@ -53,11 +53,11 @@ TEST_P(MitChallenge, Challenge1DeleteAfterAMove) {
   Fill(scenario, 50);
   const NodeIndex leaver = scenario.AwaitLeader();
   const NodeIndex newcomer = scenario.Holds(3, kShard) ? 0 : 3;
-  const std::string folder = "/data/shards";
-  const auto bytes = [&scenario, leaver, &folder] {
+  const std::string dir = "/data/shards";
+  const auto bytes = [&scenario, leaver, &dir] {
     SimDisk& disk = scenario.machine(leaver).disk();
     uint64_t sum = 0;
-    for (const std::string& path : disk.FilesBelow(folder)) sum += disk.Peek(path).size();
+    for (const std::string& path : disk.FilesBelow(dir)) sum += disk.Peek(path).size();
     return sum;
   };
   scenario.AwaitDone("a flush", [&bytes] { return bytes() > 30'000; });

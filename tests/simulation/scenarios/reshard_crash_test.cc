@@ -11,7 +11,7 @@
 #include <string>
 #include <vector>
 
-#include "kv/directory/directory.h"
+#include "kv/metadata/metadata.h"
 #include "tests/simulation/scenarios/power_cut.h"
 #include "tests/simulation/scenarios/scenario_seeds.h"
 #include "tests/simulation/scenarios/sharded_scenario.h"
@@ -23,7 +23,7 @@ namespace {
 using std::chrono::milliseconds;
 
 // Who leads what when an operation begins.
-constexpr NodeIndex kDirectoryLeader = 0;
+constexpr NodeIndex kMetadataLeader = 0;
 constexpr NodeIndex kShardLeader = 1;
 constexpr NodeIndex kFollower = 2;
 constexpr NodeIndex kNewcomer = 3;
@@ -53,7 +53,7 @@ CutReport PlayReshard(const ReshardOperation& operation, uint64_t world, NodeInd
   ShardedScenario scenario(world, operation.options);
   scenario.Found();
   scenario.StartClients();
-  scenario.HandOver(kv::kDirectoryShard, kDirectoryLeader);
+  scenario.HandOver(kv::kMetadataShard, kMetadataLeader);
   scenario.HandOver(kShard, kShardLeader);
   if (!scenario.running(victim)) scenario.Restart(victim);
   const uint64_t acknowledged = scenario.Acknowledged();
@@ -89,7 +89,7 @@ class ReshardCrash : public ScenarioTest {
 INSTANTIATE_TEST_SUITE_P(Seeds, ReshardCrash, EnumerationSeeds());
 
 TEST_P(ReshardCrash, Split) {
-  Enumerate({.parties = {kDirectoryLeader, kShardLeader, kFollower},
+  Enumerate({.parties = {kMetadataLeader, kShardLeader, kFollower},
              .carry_out = [](ShardedScenario& scenario) {
                scenario.Split(kShard, kSplitChild, sharding::Slot{8192});
              }});
@@ -97,7 +97,7 @@ TEST_P(ReshardCrash, Split) {
 
 TEST_P(ReshardCrash, Move) {
   Enumerate({.options = {.nodes = 4},
-             .parties = {kDirectoryLeader, kShardLeader, kFollower, kNewcomer},
+             .parties = {kMetadataLeader, kShardLeader, kFollower, kNewcomer},
              .carry_out = [](ShardedScenario& scenario) {
                // The one that leads goes, so that leadership is handed away before.
                scenario.Move(kShard, kShardLeader, kNewcomer);
@@ -106,7 +106,7 @@ TEST_P(ReshardCrash, Move) {
 
 TEST_P(ReshardCrash, Add) {
   Enumerate({.options = {.nodes = 4},
-             .parties = {kDirectoryLeader, kShardLeader, kFollower, kNewcomer},
+             .parties = {kMetadataLeader, kShardLeader, kFollower, kNewcomer},
              .carry_out = [](ShardedScenario& scenario) {
                scenario.Want(kShard, 4);
                scenario.AddTo(kShard, kNewcomer);
@@ -114,7 +114,7 @@ TEST_P(ReshardCrash, Add) {
 }
 
 TEST_P(ReshardCrash, Remove) {
-  Enumerate({.parties = {kDirectoryLeader, kShardLeader, kFollower},
+  Enumerate({.parties = {kMetadataLeader, kShardLeader, kFollower},
              .carry_out = [](ShardedScenario& scenario) {
                scenario.Want(kShard, 2);
                scenario.RemoveFrom(kShard, kFollower);
@@ -122,13 +122,13 @@ TEST_P(ReshardCrash, Remove) {
 }
 
 TEST_P(ReshardCrash, HandOver) {
-  Enumerate({.parties = {kDirectoryLeader, kShardLeader, kFollower},
+  Enumerate({.parties = {kMetadataLeader, kShardLeader, kFollower},
              .carry_out = [](ShardedScenario& scenario) { scenario.HandOver(kShard, kFollower); }});
 }
 
 TEST_P(ReshardCrash, Drain) {
   Enumerate({.options = Balanced(4, 0),
-             .parties = {kDirectoryLeader, kShardLeader, kFollower, kNewcomer},
+             .parties = {kMetadataLeader, kShardLeader, kFollower, kNewcomer},
              .carry_out =
                  [](ShardedScenario& scenario) {
                    scenario.SetDuty(kShardLeader, sharding::NodeDuty::kDrain);
@@ -140,7 +140,7 @@ TEST_P(ReshardCrash, Drain) {
 
 TEST_P(ReshardCrash, Join) {
   Enumerate({.options = Balanced(3, 1),
-             .parties = {kDirectoryLeader, kShardLeader, kFollower, kNewcomer},
+             .parties = {kMetadataLeader, kShardLeader, kFollower, kNewcomer},
              .carry_out =
                  [](ShardedScenario& scenario) {
                    if (!scenario.running(kNewcomer)) scenario.Restart(kNewcomer);
@@ -156,7 +156,7 @@ TEST_P(ReshardCrash, Join) {
 
 TEST_P(ReshardCrash, ReplaceADeadNode) {
   Enumerate({.options = Balanced(4, 0),
-             .parties = {kDirectoryLeader, kShardLeader, kNewcomer},
+             .parties = {kMetadataLeader, kShardLeader, kNewcomer},
              .carry_out =
                  [](ShardedScenario& scenario) {
                    scenario.Lose(kFollower);

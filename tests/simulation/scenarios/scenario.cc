@@ -35,7 +35,7 @@ LinkOptions LinksOf(const ScenarioOptions& options, Random& random) {
 
 ClusterHostOptions HostOptions(const ScenarioOptions& options, Random& random) {
   ClusterHostOptions host;
-  host.founders = options.nodes;
+  host.initial_nodes = options.nodes;
   host.spares = options.spares;
   host.machine.work_delay_mean = host.machine.done_delay_mean = microseconds(50);
   host.machine.disk = {.write_latency_mean = microseconds(20),
@@ -87,8 +87,7 @@ Scenario::~Scenario() {
 void Scenario::Start() {
   RestartAll();
   const auto serves = [this](NodeIndex node) {
-    return host_.node(node) != nullptr &&
-           host_.node(node)->Status().phase == node::NodePhase::kServing;
+    return ServesKeys(node) && host_.node(node)->Status().phase == node::NodePhase::kServing;
   };
   EXPECT_TRUE(Await(
       [&] {

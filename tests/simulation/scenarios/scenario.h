@@ -119,6 +119,10 @@ class Scenario {
 
   // --- The state of the nodes.
   node::Node* node(NodeIndex node) const { return host_.node(node); }
+  // A node refuses keys until it has read the access policy.
+  bool ServesKeys(NodeIndex node) const {
+    return host_.node(node) != nullptr && host_.server(node)->core().guard().IsCertain();
+  }
   std::optional<node::ReplicaStatus> Replica(NodeIndex node) const {
     return host_.ReplicaOf(node, kShard);
   }

@@ -23,7 +23,7 @@ void ScenarioInspector::Inspect() {
     if (host_.node(node) == nullptr) continue;
     const node::NodeStatus status = host_.node(node)->Status();
     for (const node::ReplicaStatus& replica : status.replicas) InspectReplica(node, replica);
-    if (status.directory.replica.has_value()) InspectReplica(node, *status.directory.replica);
+    if (status.metadata.replica.has_value()) InspectReplica(node, *status.metadata.replica);
   }
 }
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <sstream>
 
-#include "kv/directory/directory.h"
+#include "kv/metadata/metadata.h"
 #include "tests/simulation/history/history_checks.h"
 #include "tests/simulation/history/linearizability.h"
 #include <gtest/gtest.h>
@@ -68,7 +68,7 @@ ShardedScenario::ShardedScenario(uint64_t seed, const ShardedOptions& options)
                     .history = history_,
                     .next_process = next_client_process_,
                     .endpoints = {},
-                    .directory = MachineAt} {
+                    .resolver = MachineAt} {
   for (const NodeIndex node : All()) surroundings_.endpoints.push_back(ClientEndpoint(node));
 }
 
@@ -80,7 +80,7 @@ ShardedScenario::~ShardedScenario() {
 void ShardedScenario::Found() {
   for (NodeIndex node = 0; node < options_.nodes; ++node) Restart(node);
   const auto knows_all = [this](NodeIndex node) {
-    return this->node(node) != nullptr && this->node(node)->ShardMap().size() == options_.shards;
+    return ServesKeys(node) && this->node(node)->ShardMap().size() == options_.shards;
   };
   EXPECT_TRUE(Await(
       [&] {
@@ -122,19 +122,21 @@ std::vector<sharding::ShardDescriptor> ShardedScenario::Shards() const {
       if (replica.failed || replica.raft.applied.is_none()) continue;
       sharding::ShardDescriptor& known = newest[replica.shard];
       if (!known.shard.is_none() && known.version >= replica.shard_version) continue;
-      known = {.shard = replica.shard, .arc = replica.arc, .version = replica.shard_version};
+      known = {.shard = replica.shard,
+               .slot_range = replica.slot_range,
+               .version = replica.shard_version};
     }
   }
   std::vector<sharding::ShardDescriptor> shards;
   for (const auto& [id, shard] : newest) shards.push_back(shard);
   std::sort(shards.begin(), shards.end(),
-            [](const auto& a, const auto& b) { return a.arc.first < b.arc.first; });
+            [](const auto& a, const auto& b) { return a.slot_range.first < b.slot_range.first; });
   return shards;
 }
 
 ShardId ShardedScenario::ShardOf(const std::string& key) const {
   for (const sharding::ShardDescriptor& shard : Shards()) {
-    if (shard.arc.Contains(sharding::SlotOf(key))) return shard.shard;
+    if (shard.slot_range.Contains(sharding::SlotOf(key))) return shard.shard;
   }
   return {};
 }
@@ -169,7 +171,7 @@ std::vector<NodeIndex> ShardedScenario::VotersOf(ShardId shard) const {
 }
 
 bool ShardedScenario::HoldsAnything(NodeIndex node) const {
-  std::vector<ShardId> groups{kv::kDirectoryShard};
+  std::vector<ShardId> groups{kv::kMetadataShard};
   for (const sharding::ShardDescriptor& shard : Shards()) groups.push_back(shard.shard);
   return std::any_of(groups.begin(), groups.end(), [&](ShardId group) {
     const std::optional<raft::Configuration> members = MembersOf(group);
@@ -179,9 +181,9 @@ bool ShardedScenario::HoldsAnything(NodeIndex node) const {
 }
 
 std::vector<sharding::NodeRecord> ShardedScenario::KnownNodes() const {
-  const std::optional<NodeIndex> leader = LeaderOf(kv::kDirectoryShard);
+  const std::optional<NodeIndex> leader = LeaderOf(kv::kMetadataShard);
   if (!leader.has_value()) return {};
-  return node(*leader)->Status().directory.nodes;
+  return node(*leader)->Status().metadata.nodes;
 }
 
 uint64_t ShardedScenario::Acknowledged() const {
@@ -241,7 +243,7 @@ std::string ShardedScenario::WhatMapsLack() const {
       if (route.leader.is_none()) return who + " does not know a leader";
     }
     std::sort(known.begin(), known.end(),
-              [](const auto& a, const auto& b) { return a.arc.first < b.arc.first; });
+              [](const auto& a, const auto& b) { return a.slot_range.first < b.slot_range.first; });
     if (known != shards) return who + " has another map";
   }
   return "";
@@ -255,15 +257,15 @@ std::string ShardedScenario::WhatIsUnsettled() const {
   }
   uint32_t next = 0;
   for (const sharding::ShardDescriptor& shard : Shards()) {
-    if (shard.arc.first.value != next) break;
-    next = shard.arc.last.value + 1u;
+    if (shard.slot_range.first.value != next) break;
+    next = shard.slot_range.last.value + 1u;
     if (std::string lack = WhatGroupLacks(shard.shard); !lack.empty()) return lack;
   }
   if (next != sharding::kSlotCount) {
     return "slot " + std::to_string(next) + " has no owner, or more than one";
   }
-  if (std::string lack = WhatGroupLacks(kv::kDirectoryShard); !lack.empty()) return lack;
-  if (!node(*LeaderOf(kv::kDirectoryShard))->Status().directory.under_way.empty()) {
+  if (std::string lack = WhatGroupLacks(kv::kMetadataShard); !lack.empty()) return lack;
+  if (!node(*LeaderOf(kv::kMetadataShard))->Status().metadata.under_way.empty()) {
     return "a step is under way";
   }
   return WhatMapsLack();

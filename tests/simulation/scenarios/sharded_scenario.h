@@ -62,12 +62,12 @@ class ShardedScenario : public Scenario {
   explicit ShardedScenario(uint64_t seed, const ShardedOptions& options = {});
   ~ShardedScenario() override;
 
-  // The founders, and waits until all of them know all shards.
+  // The initial nodes, and waits until all of them know all shards.
   void Found();
   void StartClients();
 
   // --- What can be seen.
-  // As the newest replicas say, in the order of their arcs.
+  // As the newest replicas say, in the order of their slot ranges.
   std::vector<sharding::ShardDescriptor> Shards() const;
   ShardId ShardOf(const std::string& key) const;
   std::string KeyIn(ShardId shard) const;  // one that clients do not use
@@ -78,7 +78,7 @@ class ShardedScenario : public Scenario {
   std::vector<NodeIndex> VotersOf(ShardId shard) const;
   // Whether the node has a replica of anything, or is a member of anything.
   bool HoldsAnything(NodeIndex node) const;
-  std::vector<sharding::NodeRecord> KnownNodes() const;  // to the directory's leader
+  std::vector<sharding::NodeRecord> KnownNodes() const;  // to the metadata leader
   // Client calls that ended well.
   uint64_t Acknowledged() const;
 
@@ -98,7 +98,7 @@ class ShardedScenario : public Scenario {
   // Each of these once, at whoever leads; nothing where nobody does.
   void AskSplit(ShardId shard, ShardId child, sharding::Slot at);
   void AskDuty(NodeIndex node, sharding::NodeDuty duty);
-  // How many voters a shard is to have, where that is not what the cluster was founded with.
+  // How many voters a shard is to have, where that is not what the cluster was bootstrapped with.
   void Want(ShardId shard, size_t voters) { wanted_[shard] = voters; }
   // The machine is gone: nobody waits for it.
   void Lose(NodeIndex node);

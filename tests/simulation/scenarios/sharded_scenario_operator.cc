@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "kv/directory/directory.h"
+#include "kv/metadata/metadata.h"
 #include "tests/simulation/scenarios/sharded_scenario.h"
 #include <gtest/gtest.h>
 
@@ -66,7 +66,7 @@ void ShardedScenario::AskSplit(ShardId shard, ShardId child, sharding::Slot at) 
 }
 
 void ShardedScenario::AskDuty(NodeIndex node, sharding::NodeDuty duty) {
-  const std::optional<NodeIndex> leader = LeaderOf(kv::kDirectoryShard);
+  const std::optional<NodeIndex> leader = LeaderOf(kv::kMetadataShard);
   if (!leader.has_value()) return;
   machine(*leader).executor().Post([at = this->node(*leader), node, duty] {
     at->SetNodeDuty(NodeOf(node), duty, [](const auto&) {});
@@ -78,7 +78,8 @@ void ShardedScenario::Split(ShardId shard, ShardId child, sharding::Slot at) {
       "the split", [&] { return LeaderOf(child).has_value(); },
       [&] {
         const std::optional<NodeIndex> leader = LeaderOf(shard);
-        const bool to_split = leader.has_value() && ReplicaOf(*leader, shard)->arc.IsCutBy(at);
+        const bool to_split =
+            leader.has_value() && ReplicaOf(*leader, shard)->slot_range.IsCutBy(at);
         if (to_split) AskSplit(shard, child, at);
       });
 }

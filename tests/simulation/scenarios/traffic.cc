@@ -5,7 +5,7 @@
 #include <variant>
 
 #include "base/check.h"
-#include "kv/directory/directory.h"
+#include "kv/metadata/metadata.h"
 #include "node/api/peer_transport.h"
 #include "tests/simulation/machine/sim_transport.h"
 
@@ -48,8 +48,8 @@ struct ItemKind {
   MessageKind operator()(const node::SplitPreparationAnswer&) {
     return MessageKind::kSplitPreparationAnswer;
   }
-  MessageKind operator()(const node::DirectoryReport&) { return MessageKind::kDirectoryReport; }
-  MessageKind operator()(const node::DirectoryUpdate&) { return MessageKind::kDirectoryUpdate; }
+  MessageKind operator()(const node::MetadataReport&) { return MessageKind::kMetadataReport; }
+  MessageKind operator()(const node::MetadataUpdate&) { return MessageKind::kMetadataUpdate; }
   MessageKind operator()(const node::ShardOrder&) { return MessageKind::kShardOrder; }
   MessageKind operator()(const node::DigestReport&) { return MessageKind::kDigestReport; }
   MessageKind operator()(const node::ScrubVerdict&) { return MessageKind::kScrubVerdict; }
@@ -58,10 +58,10 @@ struct ItemKind {
   MessageKind operator()(const node::ClockAnswer&) { return MessageKind::kClockAnswer; }
 };
 
-// The directory's group has traffic of its own, which is not what scenarios are about.
-bool IsOfDirectory(const node::PeerItem& item) {
+// The metadata shard's group has traffic of its own, which is not what scenarios are about.
+bool IsOfMetadata(const node::PeerItem& item) {
   const auto* message = std::get_if<raft::Message>(&item);
-  return message != nullptr && message->group == kv::kDirectoryShard;
+  return message != nullptr && message->group == kv::kMetadataShard;
 }
 
 bool IsIn(const std::vector<MessageKind>& kinds, const node::PeerItem& item) {
@@ -154,7 +154,7 @@ bool Traffic::IsLost(NodeIndex from, NodeIndex to, const node::PeerItem& item) c
 }
 
 void Traffic::Count(const node::PeerItem& item) {
-  if (!IsOfDirectory(item)) ++counts_[KindOf(item)];
+  if (!IsOfMetadata(item)) ++counts_[KindOf(item)];
   if (const auto* data = std::get_if<node::SnapshotData>(&item)) {
     snapshot_bytes_ += data->data.size();
   }

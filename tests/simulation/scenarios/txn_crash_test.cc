@@ -34,17 +34,19 @@ class TxnScenario : public ShardedScenario {
     NodeIndex leader = kHomeLeader;
     for (const sharding::ShardDescriptor& shard : Shards()) {
       HandOver(shard.shard, leader++);
-      const sharding::Slot middle = MiddleOf(shard.arc);
-      keys_.push_back(KeyBetween({{static_cast<uint16_t>(shard.arc.first.value + 1)}, middle}));
-      keys_.push_back(KeyBetween({{static_cast<uint16_t>(middle.value + 1)}, shard.arc.last}));
+      const sharding::Slot middle = MiddleOf(shard.slot_range);
+      keys_.push_back(
+          KeyBetween({{static_cast<uint16_t>(shard.slot_range.first.value + 1)}, middle}));
+      keys_.push_back(
+          KeyBetween({{static_cast<uint16_t>(middle.value + 1)}, shard.slot_range.last}));
     }
     session_ =
         kv::DecodeSessionToken(Repeat({.operation = kv::OpenSession{keys_[0]}}).session_token)
             .value();
   }
 
-  static sharding::Slot MiddleOf(const sharding::Arc& arc) {
-    return {static_cast<uint16_t>((arc.first.value + arc.last.value) / 2)};
+  static sharding::Slot MiddleOf(const sharding::SlotRange& slot_range) {
+    return {static_cast<uint16_t>((slot_range.first.value + slot_range.last.value) / 2)};
   }
   sharding::Slot home() const { return sharding::SlotOf(keys_[0]); }
 
@@ -94,7 +96,7 @@ class TxnScenario : public ShardedScenario {
   }
 
  private:
-  static std::string KeyBetween(const sharding::Arc& slots) {
+  static std::string KeyBetween(const sharding::SlotRange& slots) {
     for (int i = 0;; ++i) {
       if (slots.Contains(sharding::SlotOf(std::to_string(i)))) return std::to_string(i);
     }
@@ -173,7 +175,8 @@ TEST_P(TxnFaults, AnyShardSplitsAtAnyMomentOfACommit) {
       SCOPED_TRACE("cut " + std::to_string(cut) + " after " + std::to_string(delay_ms) + " ms");
       TxnScenario scenario(GetParam());
       const sharding::ShardDescriptor shard = scenario.Shards()[cut / 2];
-      const sharding::Slot at = cut == 0 ? scenario.home() : TxnScenario::MiddleOf(shard.arc);
+      const sharding::Slot at =
+          cut == 0 ? scenario.home() : TxnScenario::MiddleOf(shard.slot_range);
       if (delay_ms < 0) scenario.AskSplit(shard.shard, ShardId(100), at);
       if (delay_ms < 0) scenario.RunFor(milliseconds(-delay_ms));
       const TxnScenario::Reply reply = scenario.SendTxn();
@@ -194,7 +197,7 @@ TEST_P(TxnFaults, ChildrenFinishACommitWhoseFinishesWereLost) {
   scenario.AwaitReply(reply);
   ASSERT_TRUE(reply->value().error.ok());
   scenario.Split(shards[0].shard, ShardId(100), scenario.home());
-  scenario.Split(shards[1].shard, ShardId(101), TxnScenario::MiddleOf(shards[1].arc));
+  scenario.Split(shards[1].shard, ShardId(101), TxnScenario::MiddleOf(shards[1].slot_range));
   scenario.RunFor(seconds(6));
   EXPECT_EQ(scenario.ReplicaOf(0, shards[0].shard)->txn_records, 0U);
   EXPECT_EQ(scenario.ReplicaOf(0, ShardId(100))->txn_records, 1U);

@@ -106,8 +106,8 @@ class RowDamage::DamagedEngine final : public storage::Engine {
                               engine_->OpenView());
     return std::make_unique<DamagedView>(*view, state_);
   }
-  absl::StatusOr<std::string> Checkpoint(const std::string& folder) override {
-    FLOTILLA_ASSIGN_OR_RETURN(const std::string note, engine_->Checkpoint(folder));
+  absl::StatusOr<std::string> Checkpoint(const std::string& dir) override {
+    FLOTILLA_ASSIGN_OR_RETURN(const std::string note, engine_->Checkpoint(dir));
     owner_.checkpoints_.push_back(state_->damage);
     std::string tagged(kCheckpointTag);
     PutVarint(tagged, owner_.checkpoints_.size());
@@ -144,27 +144,27 @@ class RowDamage::Source final : public storage::EngineSource {
   Source(RowDamage& owner, NodeIndex node, storage::EngineSource& engines)
       : owner_(owner), node_(node), engines_(engines) {}
 
-  absl::StatusOr<std::unique_ptr<storage::Engine>> Open(const std::string& folder,
+  absl::StatusOr<std::unique_ptr<storage::Engine>> Open(const std::string& dir,
                                                         std::string_view note,
                                                         bool create) override {
     const uint64_t checkpoint = TakeCheckpointTag(note);
     FLOTILLA_ASSIGN_OR_RETURN(std::unique_ptr<storage::Engine> engine,
-                              engines_.Open(folder, note, create));
-    std::shared_ptr<State>& state = owner_.states_[{node_, folder}];
-    // A later process may use the folder's name for another state.
+                              engines_.Open(dir, note, create));
+    std::shared_ptr<State>& state = owner_.states_[{node_, dir}];
+    // A later process may use the directory's name for another state.
     if (state == nullptr || create || (checkpoint != 0 && checkpoint != state->checkpoint)) {
       state = std::make_shared<State>(State{.id = ++owner_.last_id_,
                                             .node = node_,
-                                            .shard = ShardOfState(folder),
+                                            .shard = ShardOfState(dir),
                                             .checkpoint = checkpoint});
       if (checkpoint != 0) Inherit(*state);
     }
     return std::make_unique<DamagedEngine>(owner_, state, std::move(engine));
   }
   absl::StatusOr<std::unique_ptr<storage::StateReader>> OpenReadOnly(
-      const std::string& folder, std::string_view note) override {
+      const std::string& dir, std::string_view note) override {
     TakeCheckpointTag(note);
-    return engines_.OpenReadOnly(folder, note);
+    return engines_.OpenReadOnly(dir, note);
   }
 
  private:

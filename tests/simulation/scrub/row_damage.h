@@ -1,7 +1,7 @@
 // Makes the rows of one replica differ from the others', and knows which replicas are damaged.
 //
-// Damage belongs to a state's folder. It outlasts restarts, and passes to every checkpoint, so also
-// to snapshots and to the children of splits. It shows in views, from which replicas read and
+// Damage belongs to a state's directory. It outlasts restarts, and passes to every checkpoint, so
+// also to snapshots and to the children of splits. It shows in views, from which replicas read and
 // digest. The state machine and the oracle see the true rows, so each damage stays one row.
 #ifndef FLOTILLA_TESTS_SIMULATION_SCRUB_ROW_DAMAGE_H_
 #define FLOTILLA_TESTS_SIMULATION_SCRUB_ROW_DAMAGE_H_
@@ -54,7 +54,7 @@ class RowDamage {
   class Source;
   class DamagedEngine;
 
-  // By machine and folder.
+  // By machine and directory.
   std::map<std::pair<NodeIndex, std::string>, std::shared_ptr<State>> states_;
   uint64_t last_id_ = 0;
   // The damage of each checkpoint, whose note holds the position here plus one.

@@ -15,8 +15,8 @@
 #include "kv/rows/rows.h"
 #include "tests/simulation/cluster/cluster_world.h"
 #include "tests/simulation/cluster/world/replica_facts.h"
-#include "tests/simulation/expiry/expiry_world.h"
 #include "tests/simulation/scrub/row_damage.h"
+#include "tests/simulation/store/store_world.h"
 
 namespace flotilla::simulation {
 
@@ -148,7 +148,7 @@ std::unique_ptr<ClusterHost> DamageWorld::MakeHost() {
   const ClusterWorldOptions& options = run_.options;
   return std::make_unique<ClusterHost>(
       run_.world, run_.network, run_.record,
-      ClusterHostOptions{.founders = options.nodes,
+      ClusterHostOptions{.initial_nodes = options.nodes,
                          .spares = options.spares,
                          .machine = options.machine,
                          .node = options.node,
@@ -309,8 +309,8 @@ void DamageWorld::Split(Random& random) {
   constexpr uint64_t kSplitsMax = 3;
   const std::optional<node::ReplicaStatus> leader = LeaderOf(AnyShard(random));
   if (!leader.has_value() || children_ == kSplitsMax) return;
-  const sharding::Slot at{
-      static_cast<uint16_t>(random.Between(leader->arc.first.value, leader->arc.last.value))};
+  const sharding::Slot at{static_cast<uint16_t>(
+      random.Between(leader->slot_range.first.value, leader->slot_range.last.value))};
   const kv::SplitShard split{.child = ShardId(kFirstChildId + children_++),
                              .at = at,
                              .shard_version = leader->shard_version};
@@ -369,7 +369,7 @@ void DamageWorld::OnLogged(NodeIndex node, std::string_view event) {
 void DamageWorld::JudgeOutvoted(NodeIndex node) {
   if (run_.host->node(node) == nullptr) return;
   node::NodeStatus status = run_.host->node(node)->Status();
-  if (status.directory.replica.has_value()) status.replicas.push_back(*status.directory.replica);
+  if (status.metadata.replica.has_value()) status.replicas.push_back(*status.metadata.replica);
   for (const node::ReplicaStatus& replica : status.replicas) {
     if (!absl::StrContains(replica.failure, "rows differ")) continue;
     if (!outvoted_.emplace(replica.shard, replica.raft.self.replica).second) continue;
@@ -428,7 +428,7 @@ std::string DamageWorld::WhatAlarmsLack() const {
     return settled->Differs() ? "scrub: no alarm for the differing replicas of " + name
                               : "scrub: the alarm stays for the equal replicas of " + name;
   }
-  return shards_.WhatArcsLack();
+  return shards_.WhatSlotRangesLack();
 }
 
 // Returns none if the replicas differ instead. Of three passes that all members begin under one
@@ -456,7 +456,7 @@ std::optional<DamageWorld::Settled> DamageWorld::AwaitUnanimousPass(ShardId shar
 
 // After a pass in which all have agreed, the replicas are independent however they came to be.
 void DamageWorld::ExpectRepair(ShardId shard) {
-  if (run_.options.node.supported_version < kv::kVersionWithDescent) return;
+  if (run_.options.node.supported_version < kv::kVersionWithCopyHistory) return;
   const std::optional<Settled> before = AwaitUnanimousPass(shard);
   if (!before.has_value()) return;
   State* const victim = before->states[run_.random.Below(before->voters)];
@@ -488,7 +488,8 @@ void DamageWorld::ExpectRepair(ShardId shard) {
 RunResult RunScrubWorld(RunRequest request) {
   if (request.seed % 2 == 1) return DamageWorld(request).Run();
   request.scrubs = true;
-  return request.seed % 4 == 0 ? RunExpiryWorld(request) : RunClusterWorld(request);
+  return request.seed % 4 == 0 ? store::RunStoreWorld(request, {store::Feature::kScrubbing})
+                               : RunClusterWorld(request);
 }
 
 std::span<const std::string_view> RequiredScrubMarks() { return kScrubMarks; }

@@ -4,7 +4,7 @@
 // sound replica may be stopped, a difference must be reported once the faults have ended, and one
 // must be repaired where two independent witnesses oppose it.
 //
-// An even seed runs the cluster or the expiry world. No fault there changes a row, so any alarm
+// An even seed runs the cluster or the store world. No fault there changes a row, so any alarm
 // fails the run.
 #ifndef FLOTILLA_TESTS_SIMULATION_SCRUB_SCRUB_WORLD_H_
 #define FLOTILLA_TESTS_SIMULATION_SCRUB_SCRUB_WORLD_H_

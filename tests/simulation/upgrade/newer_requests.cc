@@ -82,7 +82,7 @@ NewerRequests::Request NewerRequests::Make(uint64_t kind, const std::string& key
       return {2, kv::ReadRequest{.operation = kv::redis::ReadCall{{.commands = {{"get", key}}}}}};
     case 5:
       return {2, kv::ReadRequest{.operation = kv::ScanPage{.count_only = true,
-                                                           .slots = sharding::Arc{slot, slot},
+                                                           .slots = sharding::SlotRange{slot, slot},
                                                            .counts_bytes = true}}};
     case 6:
       return {2, CommandOf(kv::Put{key, "v", brief_ms})};

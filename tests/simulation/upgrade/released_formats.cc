@@ -65,11 +65,11 @@ uint32_t VersionOfContents(const node::PeerItem& item) {
   if (const auto* offer = std::get_if<node::SnapshotOffer>(&item)) {
     return FirstWithHeader(kFirstVersionOnly, offer->manifest);
   }
-  if (const auto* report = std::get_if<node::DirectoryReport>(&item)) {
+  if (const auto* report = std::get_if<node::MetadataReport>(&item)) {
     return VersionOfRecord(report->self);
   }
   uint32_t version = 1;
-  const auto* update = std::get_if<node::DirectoryUpdate>(&item);
+  const auto* update = std::get_if<node::MetadataUpdate>(&item);
   if (update == nullptr || !update->news.has_value()) return version;
   for (const auto& record : update->news->nodes)
     version = std::max(version, VersionOfRecord(record));

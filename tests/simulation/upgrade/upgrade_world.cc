@@ -8,8 +8,8 @@
 #include "tests/simulation/cluster/healing_cluster.h"
 #include "tests/simulation/cluster/oracle/state_witness.h"
 #include "tests/simulation/cluster/world/library_clients.h"
-#include "tests/simulation/expiry/row_audit.h"
 #include "tests/simulation/history/history_checks.h"
+#include "tests/simulation/store/oracle/row_audit.h"
 #include "tests/simulation/upgrade/newer_requests.h"
 #include "tests/simulation/upgrade/upgrader.h"
 #include "tests/simulation/upgrade/version_judge.h"
@@ -37,7 +37,7 @@ constexpr std::string_view kUpgradeMarks[] = {
 
 struct UpgradeOptions {
   ClusterWorldOptions cluster;
-  uint32_t version = 1;   // at the founding
+  uint32_t version = 1;   // at the bootstrap
   NodeIndex members = 0;  // the other machines start during the faults
 };
 
@@ -99,7 +99,6 @@ ClusterHost::Events UpgradeWorld::Events() {
   events.starting = [this](NodeIndex node, node::NodeOptions& options) {
     options.supported_version = upgrader_.OnStarting(node);
     judge_.OnStarting(node, options.supported_version);
-    return nullptr;
   };
   events.started = [this](NodeIndex node) { judge_.OnStarted(node); };
   events.sent = [this](NodeIndex node, std::string_view envelope) {
@@ -114,7 +113,8 @@ void UpgradeWorld::OnRows(ShardId shard, const storage::WriteBatch& batch,
   requests_.OnRows(batch);
   if (const auto applied = kv::LoadApplied(state, shard); applied.ok()) {
     // The rows of deadlines and hashes change their form while a search is under way.
-    const std::string misfit = applied->expiry.passes_left == 1 ? AuditRows(state, shard) : "";
+    const std::string misfit =
+        applied->expiry.passes_left == 1 ? store::AuditRows(state, shard) : "";
     if (!misfit.empty()) run_.record.Fail("rows: shard " + ToString(shard) + " has " + misfit);
   }
   if (run_.options.clients == 0) return;

@@ -1,5 +1,5 @@
 // The upgrade world runs nodes of several builds under faults, and raises the cluster version
-// (docs/testing.md).
+// (docs/simulation.md).
 #ifndef FLOTILLA_TESTS_SIMULATION_UPGRADE_UPGRADE_WORLD_H_
 #define FLOTILLA_TESTS_SIMULATION_UPGRADE_UPGRADE_WORLD_H_
 

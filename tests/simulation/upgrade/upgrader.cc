@@ -98,7 +98,7 @@ void Upgrader::DisturbRaise(NodeIndex victim, uint64_t how) {
   }
 }
 
-// The next process finds the name in the page cache, although its folder was never synced.
+// The next process finds the name in the page cache, although its directory was never synced.
 void Upgrader::KillAfterNaming(NodeIndex node) {
   SimMachine& machine = run_.host->machine(node);
   const auto kill = [this, node] {

@@ -16,7 +16,7 @@ namespace flotilla::simulation {
 
 class Upgrader {
  public:
-  // The founders' oldest build is `version`. Both references outlive the upgrader.
+  // The initial nodes' oldest build is `version`. Both references outlive the upgrader.
   Upgrader(HealingCluster& cluster, VersionJudge& judge, uint32_t version);
 
   // Returns the build with which a process starts.

@@ -6,7 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "kv/cluster_version.h"
-#include "node/state/data_folder.h"
+#include "node/state/data_dir.h"
 #include "storage/wal/log_dump.h"
 #include "tests/simulation/cluster/world/durable_log.h"
 #include "tests/simulation/upgrade/released_formats.h"
@@ -15,7 +15,7 @@ namespace flotilla::simulation {
 
 namespace {
 
-uint32_t VersionOfFolder(const SimDisk& disk) {
+uint32_t VersionOfDir(const SimDisk& disk) {
   const auto identity = node::DecodeIdentity(disk.Peek("/data/IDENTITY"));
   return identity.ok() ? identity->cluster_version : 1;
 }
@@ -35,10 +35,10 @@ void VersionJudge::OnStarting(NodeIndex node, uint32_t build) {
     const auto member = raise.builds.find(node);
     if (member != raise.builds.end()) member->second = std::max(member->second, build);
   }
-  const uint32_t stored = VersionOfFolder(run_.host->machine(node).disk());
+  const uint32_t stored = VersionOfDir(run_.host->machine(node).disk());
   if (build < stored) nodes_[node].files = FilesOf(node);
-  if (stored < kv::kVersionWithCensus) CheckLogHasNoCensus(node);
-  if (stored < kv::kVersionWithDescent) CheckLogHasNoDescent(node);
+  if (stored < kv::kVersionWithIndexRecord) CheckLogHasNoIndexRecord(node);
+  if (stored < kv::kVersionWithCopyHistory) CheckLogHasNoCopyHistory(node);
 }
 
 void VersionJudge::OnStarted(NodeIndex node) {
@@ -71,7 +71,7 @@ void VersionJudge::OnDeath(NodeIndex node) {
 
 void VersionJudge::OnLogged(NodeIndex node, std::string_view event) {
   if (event != "cluster_version_raised" && event != "cluster_joined") return;
-  NoteUse(node, VersionOfFolder(run_.host->machine(node).disk()));
+  NoteUse(node, VersionOfDir(run_.host->machine(node).disk()));
 }
 
 void VersionJudge::NoteUse(NodeIndex node, uint32_t version) {
@@ -82,7 +82,7 @@ void VersionJudge::NoteUse(NodeIndex node, uint32_t version) {
   if (version > facts.build) return Fail(node, absl::StrCat("lacks its version ", version));
   if (version == facts.used) return;
   facts.used = version;
-  if (VersionOfFolder(*DurablePartOf(run_.host->machine(node).disk())) < version) {
+  if (VersionOfDir(*DurablePartOf(run_.host->machine(node).disk())) < version) {
     Fail(node, absl::StrCat("uses version ", version, " before it is durable"));
   }
   if (version > Permitted()) {
@@ -142,7 +142,7 @@ uint64_t VersionJudge::OnRaiseBegun(NodeIndex node) {
   for (NodeIndex member = 0; member < members_; ++member) raise.builds[member] = build(member);
   // A node that has come later counts once the raising node has heard of it.
   const node::NodeStatus status = run_.host->node(node)->Status();
-  for (const sharding::NodeRecord& record : status.directory.nodes) {
+  for (const sharding::NodeRecord& record : status.metadata.nodes) {
     raise.builds[MachineOf(record.node)] = build(MachineOf(record.node));
   }
   return last_raise_;
@@ -175,7 +175,7 @@ uint32_t VersionJudge::Raise::SupportedByAll() const {
   return version;
 }
 
-void VersionJudge::CheckLogHasNoCensus(NodeIndex node) {
+void VersionJudge::CheckLogHasNoIndexRecord(NodeIndex node) {
   const auto look = [this, node](std::string_view line) {
     if (line.find("census") != std::string_view::npos) Fail(node, "stores a census at version 1");
   };
@@ -185,11 +185,11 @@ void VersionJudge::CheckLogHasNoCensus(NodeIndex node) {
       .IgnoreError();
 }
 
-void VersionJudge::CheckLogHasNoDescent(NodeIndex node) {
+void VersionJudge::CheckLogHasNoCopyHistory(NodeIndex node) {
   const auto log = ReadDurableLog(run_.host->machine(node).disk());
   if (!log.ok()) return;
   for (const storage::RecoveredGroup& group : log->recovery.groups) {
-    if (!group.descent.empty()) Fail(node, "stores a descent before version 3");
+    if (!group.copy_history.empty()) Fail(node, "stores a descent before version 3");
   }
 }
 

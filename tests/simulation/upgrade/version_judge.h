@@ -47,7 +47,7 @@ class VersionJudge {
   struct NodeFacts {
     uint32_t build = 0;
     uint32_t used = 1;  // the greatest version in which it has acted
-    // If its build is too old for its folder: the files as the process has found them.
+    // If its build is too old for its directory: the files as the process has found them.
     std::map<std::string, std::string> files;
   };
   struct Raise {
@@ -60,8 +60,8 @@ class VersionJudge {
 
   void NoteUse(NodeIndex node, uint32_t version);
   void JudgeReplication(NodeIndex node, uint32_t version, const raft::Message& message);
-  void CheckLogHasNoCensus(NodeIndex node);
-  void CheckLogHasNoDescent(NodeIndex node);
+  void CheckLogHasNoIndexRecord(NodeIndex node);
+  void CheckLogHasNoCopyHistory(NodeIndex node);
   std::map<std::string, std::string> FilesOf(NodeIndex node) const;
   void Fail(NodeIndex node, const std::string& what);
 

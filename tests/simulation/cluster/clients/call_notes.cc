@@ -41,7 +41,7 @@ Operation Note(const Mutation& mutation) {
     case Mutation::Kind::kSetValue:
       break;
   }
-  FLOTILLA_CHECK_MSG(false, "only the callers of the expiry world send this operation");
+  FLOTILLA_CHECK_MSG(false, "only the callers of the store world send this operation");
 }
 
 std::vector<Operation> Note(const std::vector<Mutation>& mutations) {

@@ -20,7 +20,7 @@ void SimClient::Start() {
   process_ = std::make_unique<Process>();
   process_->channel = std::make_unique<SimKvChannel>(surroundings_.network, machine_.node(),
                                                      machine_.clock(), machine_.executor(),
-                                                     surroundings_.directory, surroundings_.record);
+                                                     surroundings_.resolver, surroundings_.record);
   client::CoreOptions core = options_.core;
   core.endpoints = surroundings_.endpoints;
   random.Shuffle(core.endpoints);

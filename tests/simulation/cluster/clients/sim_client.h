@@ -42,7 +42,7 @@ class SimClient {
     uint32_t& next_process;
     // Where nodes serve, and which machine that is.
     std::vector<std::string> endpoints;
-    SimKvChannel::Directory directory;
+    SimKvChannel::Resolver resolver;
   };
   // `self` is the client's place in the network, behind the nodes. `died` is told of every process
   // that ends.

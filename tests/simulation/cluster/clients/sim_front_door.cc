@@ -1,132 +1,95 @@
 #include "tests/simulation/cluster/clients/sim_front_door.h"
 
-#include <deque>
 #include <optional>
-#include <vector>
 
-#include "flotilla/v1/cluster.pb.h"
+#include "base/lifetime.h"
 #include "flotilla/v1/kv.pb.h"
-#include "server/codec/cluster_codec.h"
-#include "server/codec/reply_codec.h"
 
 namespace flotilla::simulation {
 
-// Shared with the operations that the node carries out for it; they may outlive it.
-class SimFrontDoor::Connection final : public server::AnswerSink,
-                                       public std::enable_shared_from_this<Connection> {
+namespace {
+
+constexpr const char* kPipelineMethod = "flotilla.v1.KvService/Pipeline";
+
+}  // namespace
+
+void AskOnce(SimServer& server, const v1::PipelineRequest& message,
+             std::function<void(v1::PipelineResult&)> done) {
+  const auto on_message = [done = std::move(done)](const std::string& bytes) {
+    v1::PipelineResponse response;
+    response.ParseFromString(bytes);
+    done(*response.mutable_results(0));
+  };
+  const auto call =
+      server.Call(kPipelineMethod, {}, SimCall::kNoTimeout, {on_message, [](const auto&) {}});
+  call->Send(message);
+  call->CloseSend();
+}
+
+// It has one Pipeline call, and ends with it.
+class SimFrontDoor::Connection {
  public:
-  Connection(SimFrontDoor& door, NodeIndex client, uint64_t caller, uint64_t callee)
-      : AnswerSink(door.gateway_.budget()),
-        door_(door),
-        of_first_release_(client % kReleases == 1),
+  Connection(SimFrontDoor& door, Name name, uint64_t callee)
+      : door_(door),
+        name_(name),
         callee_(callee),
-        stream_(std::make_unique<SimStream>(
-            door.environment_.clock, door.environment_.executor, caller, callee,
-            [&door, client](std::string frame) { door.Transmit(client, std::move(frame)); })) {}
+        stream_(door.environment_.clock, door.environment_.executor, name.second, callee,
+                [&door, name](std::string frame) { door.Transmit(name.first, std::move(frame)); }),
+        pipeline_(Call(kPipelineMethod, ClientMessage::kPipeline, &Connection::Reset)) {}
+  ~Connection() { pipeline_->Cancel(); }
 
   uint64_t callee() const { return callee_; }
-  // Nobody will read answers.
-  void Break() {
-    stream_.reset();
-    account().Release(account().held());
-  }
 
   void Take(const StreamFrame& frame) {
-    stream_->Take(frame);
-    for (; unread_.size() > stream_->unacknowledged(); unread_.pop_front()) {
-      account().Release(unread_.front());
+    stream_.Take(frame);
+    ApplyBackpressure();
+    while (const std::optional<std::string> message = stream_.Next()) {
+      const auto kind = static_cast<ClientMessage>(message->front());
+      const auto call =
+          kind == ClientMessage::kPipeline
+              ? pipeline_
+              : Call("flotilla.v1.ClusterService/GetShardMap", kind, &Connection::OnMapEnded);
+      call->SendBytes(message->substr(1));
     }
-    while (const std::optional<std::string> message = stream_->Next()) OnMessage(*message);
-  }
-
-  void OnAnswer(server::ClientAnswer answer) override {
-    NoteAnswer(answer);
-    // All that the node answers in this turn leaves as one message.
-    if (turn_.empty())
-      door_.environment_.executor.Post([self = shared_from_this()] { self->Flush(); });
-    turn_.push_back(std::move(answer));
   }
 
  private:
-  void OnMessage(std::string_view message) {
-    const std::string bytes(message.substr(1));
-    if (static_cast<ClientMessage>(message.front()) == ClientMessage::kShardMap) {
-      v1::GetShardMapResponse response;
-      server::EncodeShardMap(door_.node_.Status(), door_.node_.ShardMap(), &response);
-      return Send(ClientMessage::kShardMap, response.SerializeAsString(), 0);
-    }
-    v1::PipelineRequest request;
-    request.ParseFromString(bytes);
-    if (of_first_release_) ForgetWhatIsTriedFirst(request);
-    server::CallInfo call;
-    call.now = door_.environment_.clock.Now();
-    door_.gateway_.Submit(door_.codec_.Decode(request, call), shared_from_this());
+  std::shared_ptr<SimCall> Call(const char* method, ClientMessage kind,
+                                void (Connection::*on_end)(const grpc::Status&)) {
+    return door_.environment_.server.Call(
+        method, {}, SimCall::kNoTimeout,
+        {lifetime_.Guard(std::bind_front(&Connection::Send, this, kind)),
+         lifetime_.Guard(std::bind_front(on_end, this))});
   }
 
-  static void ForgetWhatIsTriedFirst(v1::PipelineRequest& request) {
-    request.mutable_header()->clear_first_try();
-    const auto& reflection = *v1::PipelineOperation::GetReflection();
-    const auto* const kinds = v1::PipelineOperation::GetDescriptor()->FindOneofByName("operation");
-    for (v1::PipelineOperation& operation : *request.mutable_operations()) {
-      // Whatever is asked has a header of its own.
-      const auto* const asked = reflection.GetOneofFieldDescriptor(operation, kinds);
-      if (asked == nullptr) continue;
-      auto* const call = reflection.MutableMessage(&operation, asked);
-      const auto* const header = call->GetDescriptor()->FindFieldByName("header");
-      if (!call->GetReflection()->HasField(*call, header)) continue;
-      static_cast<v1::RequestHeader*>(call->GetReflection()->MutableMessage(call, header))
-          ->clear_first_try();
-    }
+  void Send(ClientMessage kind, const std::string& message) {
+    stream_.Send(static_cast<char>(kind) + message);
+    ApplyBackpressure();
   }
 
-  void Flush() {
-    v1::PipelineResponse response;
-    size_t bytes = 0;
-    for (server::ClientAnswer& answer : turn_) {
-      bytes += answer.bytes;
-      EncodeAnswer(std::move(answer), response.add_results());
-    }
-    turn_.clear();
-    Send(ClientMessage::kPipeline, response.SerializeAsString(), bytes);
+  void ApplyBackpressure() { pipeline_->SetReading(stream_.unacknowledged() <= kSocketMessages); }
+
+  void OnMapEnded(const grpc::Status& status) {
+    if (!status.ok()) Send(ClientMessage::kNoShardMap, ErrorOfStatus(status).SerializeAsString());
   }
 
-  // `answered`: what the message takes of the memory for answers until the client has it.
-  void Send(ClientMessage kind, const std::string& message, size_t answered) {
-    if (stream_ == nullptr) return account().Release(account().held());
-    stream_->Send(static_cast<char>(kind) + message);
-    unread_.push_back(answered);
+  void Reset(const grpc::Status&) {
+    door_.Transmit(name_.first, EncodeFrame({.kind = StreamFrame::Kind::kReset,
+                                             .caller = name_.second,
+                                             .callee = callee_}));
+    door_.connections_.erase(door_.connections_.find(name_));
   }
-
-  // What the client's library does not tell its user.
-  void NoteAnswer(const server::ClientAnswer& answer) {
-    RunRecord& record = door_.environment_.record;
-    if (const auto* write = std::get_if<node::WriteReply>(&answer.reply)) {
-      if (write->result.replayed) record.Mark("client.answer_replayed");
-      const bool unknown = !write->error.ok() && write->error.outcome == node::Outcome::kUnknown;
-      if (unknown) record.Mark("client.outcome_unknown");
-    }
-  }
-
-  // One client in so many is taken for one that does not say which of its tries are first ones.
-  static constexpr NodeIndex kReleases = 3;
 
   SimFrontDoor& door_;
-  const bool of_first_release_;
+  const Name name_;
   const uint64_t callee_;
-  std::unique_ptr<SimStream> stream_;  // null: broken
-  std::vector<server::ClientAnswer> turn_;
-  std::deque<size_t> unread_;  // for each message on its way, the bytes of its answers
+  Lifetime lifetime_;
+  SimStream stream_;
+  const std::shared_ptr<SimCall> pipeline_;
 };
 
-SimFrontDoor::SimFrontDoor(const Environment& environment, node::Node& node,
-                           const kv::Limits& limits, const server::Gateway::Options& gateway)
+SimFrontDoor::SimFrontDoor(const Environment& environment)
     : environment_(environment),
-      node_(node),
-      metrics_(registry_),
-      gateway_(node, environment.executor, environment.clock, environment.logger, metrics_,
-               gateway),
-      slow_reader_(gateway_.budget()),
-      codec_({.limits = limits}),
       next_number_(static_cast<uint64_t>(environment.clock.Now().time_since_epoch().count())) {}
 
 SimFrontDoor::~SimFrontDoor() = default;
@@ -138,9 +101,7 @@ void SimFrontDoor::OnFrame(NodeIndex from, std::string_view bytes) {
   const auto found = connections_.find({from, frame->caller});
   const bool known = found != connections_.end() && found->second->callee() == frame->callee;
   if (frame->kind == StreamFrame::Kind::kReset) {
-    if (!known) return;
-    found->second->Break();
-    connections_.erase(found);
+    if (known) connections_.erase(found);
   } else if (known) {
     found->second->Take(*frame);
   } else {
@@ -151,41 +112,10 @@ void SimFrontDoor::OnFrame(NodeIndex from, std::string_view bytes) {
   }
 }
 
-void SimFrontDoor::Answer(const v1::PipelineRequest& message,
-                          std::function<void(v1::PipelineResult&)> done) {
-  class OneAnswer final : public server::AnswerSink {
-   public:
-    OneAnswer(server::AnswerBudget& budget, std::function<void(v1::PipelineResult&)> told)
-        : AnswerSink(budget), told_(std::move(told)) {}
-    void OnAnswer(server::ClientAnswer answer) override {
-      v1::PipelineResult result;
-      EncodeAnswer(std::move(answer), &result);
-      told_(result);
-    }
-
-   private:
-    const std::function<void(v1::PipelineResult&)> told_;
-  };
-  v1::PipelineRequest request = message;
-  server::CallInfo call;
-  call.now = environment_.clock.Now();
-  gateway_.Submit(codec_.Decode(request, call),
-                  std::make_shared<OneAnswer>(gateway_.budget(), std::move(done)));
-}
-
-std::shared_ptr<StreamedScan> SimFrontDoor::StartScan() {
-  return std::make_shared<StreamedScan>(gateway_, codec_);
-}
-
-void SimFrontDoor::Occupy(size_t bytes) {
-  slow_reader_.Release(slow_reader_.held());
-  slow_reader_.Take(bytes);
-}
-
 void SimFrontDoor::OnConnect(NodeIndex from, uint64_t caller) {
   const auto [place, added] = connections_.try_emplace({from, caller});
   if (added) {
-    place->second = std::make_shared<Connection>(*this, from, caller, next_number_++);
+    place->second = std::make_unique<Connection>(*this, place->first, next_number_++);
   }
   Transmit(from, EncodeFrame({.kind = StreamFrame::Kind::kAccept,
                               .caller = caller,
@@ -193,12 +123,7 @@ void SimFrontDoor::OnConnect(NodeIndex from, uint64_t caller) {
 }
 
 void SimFrontDoor::OnPeerLost(NodeIndex client) {
-  for (auto next = connections_.begin(); next != connections_.end();) {
-    const auto connection = next++;
-    if (connection->first.first != client) continue;
-    connection->second->Break();
-    connections_.erase(connection);
-  }
+  std::erase_if(connections_, [client](const auto& one) { return one.first.first == client; });
 }
 
 void SimFrontDoor::Transmit(NodeIndex to, std::string frame) {

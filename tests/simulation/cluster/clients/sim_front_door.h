@@ -1,5 +1,4 @@
-// Where clients come in at a simulated node: takes their connections and does with their bytes what
-// the server does, by the server's own code behind gRPC.
+// Carries messages between the client machines' connections and the gRPC calls of a SimServer.
 #ifndef FLOTILLA_TESTS_SIMULATION_CLUSTER_CLIENTS_SIM_FRONT_DOOR_H_
 #define FLOTILLA_TESTS_SIMULATION_CLUSTER_CLIENTS_SIM_FRONT_DOOR_H_
 
@@ -13,17 +12,9 @@
 
 #include "base/clock.h"
 #include "base/executor.h"
-#include "base/logger.h"
-#include "base/metrics.h"
-#include "kv/commands/limits.h"
-#include "node/node.h"
-#include "server/codec/request_codec.h"
-#include "server/gateway/gateway.h"
-#include "server/gateway/request_metrics.h"
 #include "tests/simulation/cluster/clients/sim_stream.h"
-#include "tests/simulation/cluster/clients/streamed_scan.h"
+#include "tests/simulation/cluster/sim_server.h"
 #include "tests/simulation/machine/sim_network.h"
-#include "tests/simulation/run_record.h"
 
 namespace flotilla::v1 {
 class PipelineRequest;
@@ -32,7 +23,11 @@ class PipelineResult;
 
 namespace flotilla::simulation {
 
-// Of one node process. Everything happens on its executor.
+// Sends one operation on a Pipeline call of its own. Nobody is told if the call fails.
+void AskOnce(SimServer& server, const v1::PipelineRequest& message,
+             std::function<void(v1::PipelineResult&)> done);
+
+// Of one node process.
 class SimFrontDoor {
  public:
   struct Environment {
@@ -40,25 +35,15 @@ class SimFrontDoor {
     NodeIndex self;
     Clock& clock;
     Executor& executor;
-    Logger& logger;
-    RunRecord& record;
+    SimServer& server;
   };
 
-  // Everything outlives the door; and the door, what the node does for its clients.
-  SimFrontDoor(const Environment& environment, node::Node& node, const kv::Limits& limits,
-               const server::Gateway::Options& gateway);
+  // Everything outlives the door.
+  explicit SimFrontDoor(const Environment& environment);
   ~SimFrontDoor();
 
   void OnFrame(NodeIndex from, std::string_view bytes);
   void OnPeerLost(NodeIndex client);
-
-  // One operation as by a call of its own, without a connection. Nobody is told when the node dies.
-  void Answer(const v1::PipelineRequest& message, std::function<void(v1::PipelineResult&)> done);
-  // For one caller of Scan. Not to be used when the node has died.
-  std::shared_ptr<StreamedScan> StartScan();
-  // As much of the memory for answers is taken by somebody who does not read his.
-  void Occupy(size_t bytes);
-  server::Gateway& gateway() { return gateway_; }
 
  private:
   class Connection;
@@ -69,13 +54,7 @@ class SimFrontDoor {
   void Transmit(NodeIndex to, std::string frame);
 
   const Environment environment_;
-  node::Node& node_;
-  MetricsRegistry registry_;
-  server::RequestMetrics metrics_;
-  server::Gateway gateway_;
-  server::AnswerAccount slow_reader_;
-  const server::RequestCodec codec_;
-  std::map<Name, std::shared_ptr<Connection>> connections_;
+  std::map<Name, std::unique_ptr<Connection>> connections_;
   // From the clock's time on: later lives of the machine have greater ones.
   uint64_t next_number_;
 };

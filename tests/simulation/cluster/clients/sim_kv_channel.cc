@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "client/calls/server_error.h"
 #include "client/wire/wire_codec.h"
 #include "flotilla/v1/cluster.pb.h"
 #include "flotilla/v1/kv.pb.h"
@@ -15,8 +16,18 @@ namespace {
 // As of the library's channel.
 constexpr Duration kConnectLimit = std::chrono::seconds(1);
 constexpr Duration kConnectAgainAfter = std::chrono::milliseconds(200);
-// Messages that a socket takes before its peer has acknowledged any.
-constexpr size_t kSocketMessages = 8;
+constexpr Duration kKeepAliveLimit = std::chrono::seconds(13);
+// One client in so many is of the first release, which does not say which tries are first ones.
+constexpr NodeIndex kReleases = 3;
+
+bool IsReplayed(const v1::PipelineResult& result) {
+  const auto& fields = *v1::PipelineResult::GetReflection();
+  const auto* const kind =
+      fields.GetOneofFieldDescriptor(result, v1::PipelineResult::descriptor()->oneof_decl(0));
+  const google::protobuf::Message& response = fields.GetMessage(result, kind);
+  const auto* const flag = response.GetDescriptor()->FindFieldByName("replayed");
+  return flag != nullptr && response.GetReflection()->GetBool(response, flag);
+}
 
 Status Unreachable(const std::string& endpoint, const char* why) {
   return Status(StatusCode::kUnavailable, endpoint + ": " + why, reason::kUnreachable);
@@ -31,7 +42,7 @@ class SimKvConnection final : public client::KvConnection {
       : channel_(channel),
         number_(number),
         endpoint_(std::move(endpoint)),
-        node_(channel.directory_(endpoint_)),
+        node_(channel.resolver_(endpoint_)),
         events_(events) {
     channel_.connections_[number_] = this;
     if (node_.has_value()) {
@@ -51,8 +62,12 @@ class SimKvConnection final : public client::KvConnection {
   void Send(std::span<const client::OutgoingOperation> batch) override {
     NoteRetries(batch);
     TraceEvent("sends " + std::to_string(batch.size()));
+    std::vector<client::OutgoingOperation> sent(batch.begin(), batch.end());
+    if (channel_.self_ % kReleases == 1) {
+      for (client::OutgoingOperation& out : sent) out.first_try = false;
+    }
     v1::PipelineRequest request;
-    client::EncodeBatch(batch, request);
+    client::EncodeBatch(sent, request);
     SendMessage(ClientMessage::kPipeline, request.SerializeAsString());
     sending_ = true;
     Later(&SimKvConnection::MaybeSent);
@@ -66,7 +81,10 @@ class SimKvConnection final : public client::KvConnection {
     channel_.PostAfter(timeout, number_, [request](SimKvConnection& self) {
       if (!self.asks_for_map_ || self.map_requests_ != request) return;
       self.asks_for_map_ = false;
-      ++self.maps_missed_;
+      // The core detects a dead connection by its calls. Without a map it has none to send.
+      const MonoTime now = self.channel_.clock_.Now();
+      if (self.maps_missed_++ == 0) self.first_missed_at_ = now;
+      if (now - self.first_missed_at_ > kKeepAliveLimit) return self.Close("keepalive timeout");
       self.events_.OnShardMap(Status(StatusCode::kDeadlineExceeded,
                                      self.endpoint_ + ": no shard map", "DEADLINE_EXCEEDED"));
     });
@@ -157,15 +175,22 @@ class SimKvConnection final : public client::KvConnection {
 
   void OnMessage(std::string_view message) {
     const std::string bytes(message.substr(1));
-    if (static_cast<ClientMessage>(message.front()) == ClientMessage::kShardMap) {
+    const auto kind = static_cast<ClientMessage>(message.front());
+    if (kind != ClientMessage::kPipeline) {
       // One that comes after its time was answered already.
       if (maps_missed_ > 0) {
         --maps_missed_;
         return;
       }
+      asks_for_map_ = false;
+      if (kind == ClientMessage::kNoShardMap) {
+        v1::Error error;
+        error.ParseFromString(bytes);
+        return events_.OnShardMap(Status(static_cast<StatusCode>(error.code()), error.message(),
+                                         ToString(static_cast<client::Reason>(error.reason()))));
+      }
       v1::GetShardMapResponse response;
       response.ParseFromString(bytes);
-      asks_for_map_ = false;
       if (channel_.record_.tracing()) TraceEvent("shard map, " + response.ShortDebugString());
       events_.OnShardMap(client::DecodeShardMap(response));
       return;
@@ -175,6 +200,9 @@ class SimKvConnection final : public client::KvConnection {
     std::vector<client::Reply> replies;
     for (v1::PipelineResult& result : *response.mutable_results()) {
       if (result.has_error()) TraceEvent("refused, " + result.error().ShortDebugString());
+      if (IsReplayed(result)) channel_.record_.Mark("client.answer_replayed");
+      if (result.error().outcome() == v1::OUTCOME_UNKNOWN)
+        channel_.record_.Mark("client.outcome_unknown");
       replies.push_back(client::DecodeReply(result));
     }
     events_.OnReplies(std::move(replies));
@@ -202,15 +230,16 @@ class SimKvConnection final : public client::KvConnection {
   bool asks_for_map_ = false;
   uint64_t map_requests_ = 0;
   uint64_t maps_missed_ = 0;  // answers that are to be ignored: they are late
+  MonoTime first_missed_at_;
 };
 
 SimKvChannel::SimKvChannel(SimNetwork& network, NodeIndex self, Clock& clock, Executor& executor,
-                           Directory directory, RunRecord& record)
+                           Resolver resolver, RunRecord& record)
     : network_(network),
       self_(self),
       clock_(clock),
       executor_(executor),
-      directory_(std::move(directory)),
+      resolver_(std::move(resolver)),
       record_(record),
       next_number_(static_cast<uint64_t>(clock.Now().time_since_epoch().count())) {
   network_.Attach(

@@ -27,11 +27,11 @@ class SimKvConnection;
 class SimKvChannel : public client::KvChannel {
  public:
   // Which machine listens at an endpoint; none when nobody ever does.
-  using Directory = std::function<std::optional<NodeIndex>(const std::string& endpoint)>;
+  using Resolver = std::function<std::optional<NodeIndex>(const std::string& endpoint)>;
 
   // Everything outlives the channel. Begins to receive for the machine `self`.
   SimKvChannel(SimNetwork& network, NodeIndex self, Clock& clock, Executor& executor,
-               Directory directory, RunRecord& record);
+               Resolver resolver, RunRecord& record);
 
   std::unique_ptr<client::KvConnection> Connect(const std::string& endpoint,
                                                 client::KvConnectionEvents& events) override;
@@ -55,7 +55,7 @@ class SimKvChannel : public client::KvChannel {
   const NodeIndex self_;
   Clock& clock_;
   Executor& executor_;
-  const Directory directory_;
+  const Resolver resolver_;
   RunRecord& record_;
   std::map<uint64_t, SimKvConnection*> connections_;
   // From the clock's time on: later lives of the machine have greater ones.

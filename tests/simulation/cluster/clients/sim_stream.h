@@ -20,9 +20,11 @@ namespace flotilla::simulation {
 
 // Behind the channels of the nodes' own transport.
 inline constexpr Channel kClientChannel = 4;
+// Messages that a socket takes before its peer has acknowledged any.
+inline constexpr size_t kSocketMessages = 8;
 
 // The first byte of a message says what is asked, and in the other direction, what is answered.
-enum class ClientMessage : char { kPipeline = 'P', kShardMap = 'M' };
+enum class ClientMessage : char { kPipeline = 'P', kShardMap = 'M', kNoShardMap = 'N' };
 
 // What is on the wire.
 struct StreamFrame {

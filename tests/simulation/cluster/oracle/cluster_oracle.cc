@@ -22,8 +22,8 @@ std::pair<uint64_t, bool> MomentOf(const raft::Message& message) {
 
 }  // namespace
 
-ShardId ShardOfState(std::string_view folder) {
-  const std::string_view parent = folder.substr(0, folder.rfind('/'));
+ShardId ShardOfState(std::string_view dir) {
+  const std::string_view parent = dir.substr(0, dir.rfind('/'));
   const std::string_view name = parent.substr(parent.rfind('/') + 1);
   uint64_t shard = 0;
   std::from_chars(name.data(), name.data() + name.size(), shard);
@@ -36,22 +36,20 @@ ClusterOracle::ClusterOracle(SimWorld& world, StatusOf status_of, RunRecord& rec
 std::unique_ptr<WatchedEngineSource> ClusterOracle::Watch(
     NodeIndex machine, std::unique_ptr<storage::EngineSource> engines) {
   WatchedEngineSource::Watcher watcher{
-      .at = [this, machine](const std::string& folder, LogIndex index,
-                            uint64_t hash) { OnState(machine, ShardOfState(folder), index, hash); },
+      .at = [this, machine](const std::string& dir, LogIndex index,
+                            uint64_t hash) { OnState(machine, ShardOfState(dir), index, hash); },
       .wrote =
-          [this](const std::string& folder, LogIndex index, const storage::WriteBatch& batch,
+          [this](const std::string& dir, LogIndex index, const storage::WriteBatch& batch,
                  const storage::StateReader& state) {
-            const ShardId shard = ShardOfState(folder);
+            const ShardId shard = ShardOfState(dir);
             LogIndex& newest = newest_[shard];
             if (index <= newest) return;
             newest = index;
             on_newest_(shard, batch, state);
           },
-      .backwards =
-          [this, machine](const std::string& folder, LogIndex from, LogIndex to) {
-            record_.Fail("machine " + std::to_string(machine) + ", " + folder +
-                         ": the applied state goes back from index " + ToString(from) + " to " +
-                         ToString(to));
+      .wrong =
+          [this, machine](const std::string& dir, const std::string& what) {
+            record_.Fail("machine " + std::to_string(machine) + ", " + dir + ": " + what);
           }};
   return std::make_unique<WatchedEngineSource>(std::move(engines), std::move(watcher));
 }

@@ -27,7 +27,7 @@
 namespace flotilla::simulation {
 
 // A replica's state is in .../SHARD/GENERATION.
-ShardId ShardOfState(std::string_view folder);
+ShardId ShardOfState(std::string_view dir);
 
 class ClusterOracle {
  public:
@@ -41,7 +41,7 @@ class ClusterOracle {
   std::unique_ptr<WatchedEngineSource> Watch(NodeIndex machine,
                                              std::unique_ptr<storage::EngineSource> engines);
 
-  // What the directory's leader sends to those of shards is shown to this.
+  // What the metadata leader sends to those of shards is shown to this.
   using OnOrder = std::function<void(NodeIndex machine, const node::ShardOrder& order)>;
   void WatchOrders(OnOrder on_order) { on_order_ = std::move(on_order); }
   // What changes in the newest state of a shard is shown to this, by whichever replica is first.

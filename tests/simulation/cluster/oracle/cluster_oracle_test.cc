@@ -4,6 +4,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
@@ -24,9 +25,9 @@ class ClusterOracleTest : public ::testing::Test {
     auto source = std::make_unique<storage::MapEngineSource>(
         storage::MapEngineOptions{.flush_one_in_writes = 0},
         storage::MapEngineWorld{.disk = disk_, .on_fatal = [](const absl::Status&) {}}, Random(1));
-    watched_ = oracle_.Watch(machine, std::move(source));
+    watched_.push_back(oracle_.Watch(machine, std::move(source)));
     auto engine =
-        watched_->Open("/machine-" + std::to_string(machine) + "/7/1", "", /*create=*/true);
+        watched_.back()->Open("/machine-" + std::to_string(machine) + "/7/1", "", /*create=*/true);
     EXPECT_TRUE(engine.ok());
     return *std::move(engine);
   }
@@ -44,7 +45,7 @@ class ClusterOracleTest : public ::testing::Test {
   RunRecord record_{world_};
   SimDisk disk_{1, SimDiskOptions()};
   ClusterOracle oracle_{world_, [](NodeId, ShardId) { return std::nullopt; }, record_};
-  std::unique_ptr<storage::EngineSource> watched_;
+  std::vector<std::unique_ptr<storage::EngineSource>> watched_;
 };
 
 TEST_F(ClusterOracleTest, TheSameStateAtOneIndexBreaksNoRule) {
@@ -68,7 +69,6 @@ TEST_F(ClusterOracleTest, ANodeThatSpeaksNonsenseIsAFailure) {
 
 TEST_F(ClusterOracleTest, EnginesWithTheSameRowsAreInTheSameState) {
   const auto one = OpenEngine(0);
-  const auto one_source = std::move(watched_);
   const auto two = OpenEngine(1);
   Put(*one, "a", "1", 1);
   Put(*one, "a", "2", 2);
@@ -79,7 +79,6 @@ TEST_F(ClusterOracleTest, EnginesWithTheSameRowsAreInTheSameState) {
 
 TEST_F(ClusterOracleTest, EnginesWithOtherValuesAreInAnotherState) {
   const auto one = OpenEngine(0);
-  const auto one_source = std::move(watched_);
   const auto two = OpenEngine(1);
   Put(*one, "a", "1", 1);
   Put(*two, "a", "2", 1);

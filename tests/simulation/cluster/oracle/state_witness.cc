@@ -5,14 +5,14 @@
 #include <utility>
 
 #include "kv/applied_state.h"
-#include "kv/directory/directory.h"
+#include "kv/metadata/metadata.h"
 #include "kv/rows/rows.h"
 
 namespace flotilla::simulation {
 
 std::vector<HistoryCall> WitnessesOf(ShardId shard, const storage::WriteBatch& batch,
                                      const storage::StateReader& state, Duration now) {
-  if (shard == kv::kDirectoryShard) return {};
+  if (shard == kv::kMetadataShard) return {};
   std::map<std::string_view, const std::optional<std::string>*> rows;
   for (const auto& [key, value] : batch.operations()) {
     const bool is_data = key >= kv::AllDataRowsBegin() && key < kv::AllDataRowsEnd();
@@ -24,7 +24,7 @@ std::vector<HistoryCall> WitnessesOf(ShardId shard, const storage::WriteBatch& b
   std::map<std::string_view, HistoryCall> slots;
   for (const auto& [key, bytes] : rows) {
     // What another shard owns now is only cleared away.
-    if (!applied->descriptor.arc.Contains(sharding::SlotOf(key))) continue;
+    if (!applied->descriptor.slot_range.Contains(sharding::SlotOf(key))) continue;
     HistoryCall& call = slots[TagOf(key)];
     Operation& read = call.operations.emplace_back();
     read.key = key;

@@ -1,6 +1,7 @@
 #include "tests/simulation/cluster/world/cluster_world_options.h"
 
 #include <algorithm>
+#include <type_traits>
 
 #include "tests/simulation/faults/swarm.h"
 
@@ -135,7 +136,7 @@ void DrawLoad(Random& random, ClusterWorldOptions& options) {
   options.node.max_shards = static_cast<uint32_t>(random.Between(4, 12));
 }
 
-// The directory moves and splits by itself.
+// The metadata shard moves and splits by itself.
 void DrawBalancer(Random& random, ClusterWorldOptions& options) {
   options.node.balance = true;
   options.node.dead_after = milliseconds(random.Between(1'000, 30'000));
@@ -207,6 +208,29 @@ void ClusterWorldOptions::DrawSettings(Random& random) {
   node.max_shards = std::min<uint32_t>(node.max_shards, 12);
 }
 
+void ClusterWorldOptions::DrawSmallBudgets(uint64_t seed) {
+  Random random = SimWorld(seed).Stream("small budgets");
+  const uint64_t quarters = random.Below(4);
+  const auto lower = [&]<typename T>(T& option, std::type_identity_t<T> floor) {
+    const T small = floor * (1 << random.Below(5));
+    if (random.Chance(quarters, 4)) option = std::min(option, small);
+  };
+  lower(node.gather_bytes, 64);
+  lower(node.entry_cache_budget_bytes, 256);
+  lower(node.unapplied_budget_bytes, 4096);
+  lower(node.disk_reserve_bytes, 64 << 10);
+  lower(node.scrub_bytes_per_second, 64 << 10);
+  lower(node.raft.max_waiting_reads, 4);
+  lower(node.raft.max_voter_lag, 8);
+  lower(server.gateway.slow_request, milliseconds(10));
+  lower(client.core.map_poll.max, milliseconds(20));
+  lower(client.core.map_hedge_delay, milliseconds(10));
+  lower(client.core.link.max_batch_bytes, 64);
+  lower(client.core.link.stalled_after, milliseconds(20));
+  lower(client.core.link.longest_wait, milliseconds(100));
+  lower(client.core.link.quiet_after, milliseconds(20));
+}
+
 ClusterWorldOptions ClusterWorldOptions::Draw(Random& random) {
   ClusterWorldOptions options;
   options.nodes = static_cast<uint32_t>(random.Chance(1, 8) ? random.Between(1, 5) : 3);
@@ -235,8 +259,8 @@ ClusterWorldOptions ClusterWorldOptions::Draw(Random& random) {
   options.client.workload.delete_range_max = options.node.limits.max_delete_range;
   if (random.Chance(1, 2)) {
     // One answer may take a quarter of this limit, and one answer may hold every key.
-    const size_t row_bytes = 50 + options.node.limits.max_value_bytes;
-    options.gateway.max_unsent_bytes = 5 * row_bytes * options.client.workload.AllKeys().size();
+    const size_t keys = options.client.workload.AllKeys().size();
+    options.server.gateway.max_unsent_bytes = 5 * keys * (50 + options.node.limits.max_value_bytes);
   }
   options.client_links = DrawLinks(random);
   if (random.Chance(1, 2)) options.client_clock_error_ppm = random.Between(1, 100'000);
@@ -262,7 +286,7 @@ ClusterWorldOptions ClusterWorldOptions::Draw(Random& random) {
   options.cut_at_snapshot.delay_mean = milliseconds(random.Between(10, 300));
   options.atlas.beyond = random.Chance(1, 20);
   options.atlas.wipes = random.Chance(1, 2);
-  options.atlas.founders = options.nodes;
+  options.atlas.initial_nodes = options.nodes;
   if (options.atlas.beyond || random.Chance(1, 3)) {
     options.atlas.damage = milliseconds(random.Between(500, 5'000));
     // A group could lose its majority if one replica were damaged and a disk error stopped another.

@@ -34,7 +34,8 @@ struct ClusterWorldOptions {
   std::set<uint64_t> skipped_faults;
   node::NodeOptions node;
   storage::MapEngineOptions engine;
-  server::Gateway::Options gateway;
+  bool real_leveldb = false;  // in place of the map that `engine` describes
+  server::CoreOptions server;
   SimClientOptions client;
   LinkOptions client_links;
   // The clocks of clients run fast or slow by up to this much.
@@ -90,6 +91,8 @@ struct ClusterWorldOptions {
   // Has the replicas compared often, in small pages.
   void DrawScrubbing(Random& random);
   void DrawSettings(Random& random);
+  // Lowers some of the sizes and times that Draw leaves alone, by a stream of its own.
+  void DrawSmallBudgets(uint64_t seed);
 };
 
 }  // namespace flotilla::simulation

@@ -232,7 +232,7 @@ std::string ConvergenceCheck::WhatMapsLack() const {
              ToString(shard) + ", and there is version " + std::to_string(descriptor.version);
     }
     if (known.size() > all.size()) return who + " knows a shard that nobody has";
-    const std::vector<sharding::NodeRecord> nodes = run_.host->node(node)->Status().directory.nodes;
+    const std::vector<sharding::NodeRecord> nodes = run_.host->node(node)->Status().metadata.nodes;
     for (const NodeIndex other : supervisor_.core()) {
       const bool listed = std::any_of(nodes.begin(), nodes.end(), [&](const auto& record) {
         return record.node == NodeOf(other);

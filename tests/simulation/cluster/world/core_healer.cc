@@ -32,7 +32,7 @@ void CoreHealer::HealCore() {
                           : std::min(order.size(), run_.random.Between(run_.options.nodes / 2 + 1,
                                                                        run_.options.nodes));
   std::vector<NodeIndex> core(order.begin(), order.begin() + static_cast<ptrdiff_t>(size));
-  while (!HasDirectoryQuorum(core)) core.push_back(order[core.size()]);
+  while (!HasMetadataQuorum(core)) core.push_back(order[core.size()]);
   supervisor_.SetCore(std::move(core));
   std::string names;
   for (const NodeIndex node : order) {
@@ -88,8 +88,8 @@ bool CoreHealer::HasFailedReplica(NodeIndex node) const {
   });
 }
 
-// The first three founders keep the directory until its members change.
-bool CoreHealer::HasDirectoryQuorum(const std::vector<NodeIndex>& nodes) const {
+// The first three initial nodes keep the metadata shard until its members change.
+bool CoreHealer::HasMetadataQuorum(const std::vector<NodeIndex>& nodes) const {
   if (MembersMayChange()) return true;
   const NodeIndex keepers = std::min<NodeIndex>(run_.options.nodes, 3);
   const auto kept = std::count_if(nodes.begin(), nodes.end(),

@@ -33,7 +33,7 @@ class CoreHealer {
   // Returns whether an operator, the balancer or a repair may have changed the members of a group.
   bool MembersMayChange() const;
   bool HasFailedReplica(NodeIndex node) const;
-  bool HasDirectoryQuorum(const std::vector<NodeIndex>& nodes) const;
+  bool HasMetadataQuorum(const std::vector<NodeIndex>& nodes) const;
 
   ClusterRun& run_;
   KnownShards& shards_;

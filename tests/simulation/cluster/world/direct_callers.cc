@@ -52,12 +52,8 @@ void DirectCallers::StartCallers() {
                 [this](const v1::PipelineRequest& message, RepeatingCaller::Answered done) {
                   const auto machine =
                       static_cast<NodeIndex>(run_.random.Below(run_.options.machines()));
-                  SimFrontDoor* const door = run_.host->front_door(machine);
-                  if (door == nullptr) return;
-                  run_.host->machine(machine).executor().Post(
-                      [door, message, done = std::move(done)]() mutable {
-                        door->Answer(message, std::move(done));
-                      });
+                  SimServer* const server = run_.host->server(machine);
+                  if (server != nullptr) AskOnce(*server, message, std::move(done));
                 },
             .shard_of = [this](const std::string& key) { return shards_.ShardOf(key); }},
         run_.random.Split()));
@@ -106,23 +102,37 @@ void DirectCallers::Ask(NodeIndex machine) {
 
 void DirectCallers::ScanAtAnyNode() {
   const auto machine = static_cast<NodeIndex>(run_.random.Below(run_.options.machines()));
-  SimFrontDoor* const door = run_.host->front_door(machine);
-  if (door == nullptr) return;
+  SimServer* const server = run_.host->server(machine);
+  if (server == nullptr) return;
   OperationSource source(run_.options.client.workload, run_.history, run_.random.Split(),
                          run_.next_process++);
-  AskForPage(door->StartScan(), std::make_shared<ScanAtNode>(
-                                    ScanAtNode{.machine = machine, .question = source.Scan()}));
+  const auto scan = std::make_shared<ScanAtNode>(ScanAtNode{source.Scan(), run_.world.now()});
+  const client::OutgoingOperation out{
+      .operation = &scan->question.operation, .level = scan->question.level, .timeout = seconds(3)};
+  v1::PipelineRequest message;
+  client::EncodeBatch({&out, 1}, message);
+  v1::ScanRequest& request = *message.mutable_operations(0)->mutable_scan();
+  *request.mutable_header() = message.header();
+  const auto on_page = [this, scan](const std::string& bytes) {
+    v1::ScanResponse page;
+    page.ParseFromString(bytes);
+    if (!NotePage(*scan, page)) scan->call->Cancel();
+  };
+  scan->call = server->Call("flotilla.v1.KvService/Scan", {}, SimCall::kNoTimeout,
+                            {on_page, [](const auto&) {}});
+  scan->call->Send(request);
 }
 
 // The slow reader leaves little room for the answers to other callers.
 void DirectCallers::ReadSlowly() {
   const auto machine = static_cast<NodeIndex>(run_.random.Below(run_.options.machines()));
-  SimFrontDoor* const door = run_.host->front_door(machine);
-  if (door == nullptr) return;
-  door->Occupy(run_.options.gateway.max_unsent_bytes / 100 * run_.random.Between(90, 100));
-  run_.After(run_.random.Exponential(std::chrono::milliseconds(300)), [this, machine] {
-    if (SimFrontDoor* const later = run_.host->front_door(machine)) later->Occupy(0);
-  });
+  SimServer* const server = run_.host->server(machine);
+  if (server == nullptr) return;
+  server::AnswerBudget& budget = server->core().gateway().budget();
+  auto unread = std::make_unique<server::AnswerAccount>(budget);
+  unread->Take(budget.free() / 100 * run_.random.Between(90, 100));
+  run_.world.After(run_.random.Exponential(std::chrono::milliseconds(300)), EventKind::kWorld,
+                   machine, [held = std::move(unread)] {});
 }
 
 // The extra requests make the node stop while it holds writes that other nodes forwarded.
@@ -349,26 +359,7 @@ bool DirectCallers::Unawait(uint32_t process, const node::Error& error) {
   return !of_shards;
 }
 
-void DirectCallers::AskForPage(const std::shared_ptr<StreamedScan>& stream,
-                               const std::shared_ptr<ScanAtNode>& scan) {
-  SimMachine& machine = run_.host->machine(scan->machine);
-  const client::OutgoingOperation out{
-      .operation = &scan->question.operation, .level = scan->question.level, .timeout = seconds(1)};
-  v1::PipelineRequest message;
-  client::EncodeBatch({&out, 1}, message);
-  v1::ScanRequest& request = *message.mutable_operations(0)->mutable_scan();
-  *request.mutable_header() = message.header();
-  // The stream keeps this callback until it answers, which it never does if its node dies. The
-  // pointer is weak so that the stream is freed in that case too.
-  auto done = [this, scan, &machine, invoked = run_.world.now(),
-               stream = std::weak_ptr(stream)](const v1::ScanResponse* page) {
-    if (page == nullptr || !NotePage(*scan, invoked, *page)) return;
-    machine.executor().Post([this, scan, stream = stream.lock()] { AskForPage(stream, scan); });
-  };
-  stream->AskForPage(request, machine.clock().Now(), std::move(done));
-}
-
-bool DirectCallers::NotePage(ScanAtNode& scan, Duration invoked, const v1::ScanResponse& page) {
+bool DirectCallers::NotePage(ScanAtNode& scan, const v1::ScanResponse& page) {
   run_.record.Mark("caller.page_merged_by_node");
   ScanPage told;
   for (const v1::KeyValue& row : page.rows()) {
@@ -382,10 +373,11 @@ bool DirectCallers::NotePage(ScanAtNode& scan, Duration invoked, const v1::ScanR
   if (!notes.defect.empty()) run_.record.Fail("merged by a node: " + notes.defect);
   for (HistoryCall& call : notes.calls) {
     call.process = run_.next_process++;
-    call.Stamp(OpFate::kOk, invoked, run_.world.now());
+    call.Stamp(OpFate::kOk, scan.invoked, run_.world.now());
     run_.history.Add(std::move(call));
   }
   if (!notes.next_page.has_value() || !run_.safety_phase) return false;
+  scan.invoked = run_.world.now();
   scan.question.operation = *std::move(notes.next_page);
   return true;
 }

@@ -12,10 +12,13 @@
 
 #include "node/node.h"
 #include "tests/simulation/cluster/clients/repeating_caller.h"
-#include "tests/simulation/cluster/clients/streamed_scan.h"
 #include "tests/simulation/cluster/world/cluster_run.h"
 #include "tests/simulation/cluster/world/known_shards.h"
 #include "tests/simulation/history/history.h"
+
+namespace flotilla::v1 {
+class ScanResponse;
+}  // namespace flotilla::v1
 
 namespace flotilla::simulation {
 
@@ -47,8 +50,9 @@ class DirectCallers {
 
  private:
   struct ScanAtNode {
-    NodeIndex machine = 0;
     Question question;
+    Duration invoked;  // the node begins the next page after this
+    std::shared_ptr<SimCall> call{};
   };
 
   void Ask(NodeIndex machine);
@@ -72,10 +76,8 @@ class DirectCallers {
   // shard.
   bool Unawait(uint32_t process, const node::Error& error);
 
-  void AskForPage(const std::shared_ptr<StreamedScan>& stream,
-                  const std::shared_ptr<ScanAtNode>& scan);
   // Returns whether the scan goes on to another page.
-  bool NotePage(ScanAtNode& scan, Duration invoked, const v1::ScanResponse& page);
+  bool NotePage(ScanAtNode& scan, const v1::ScanResponse& page);
 
   ClusterRun& run_;
   KnownShards& shards_;

@@ -6,7 +6,7 @@
 
 #include "absl/status/statusor.h"
 #include "base/status_macros.h"
-#include "node/state/data_folder.h"
+#include "node/state/data_dir.h"
 #include "storage/wal/log_recovery.h"
 #include "tests/simulation/machine/sim_disk.h"
 
@@ -24,8 +24,7 @@ inline absl::StatusOr<storage::RecoveredLog> ReadDurableLog(const SimDisk& disk)
   FLOTILLA_ASSIGN_OR_RETURN(const node::Identity identity,
                             node::DecodeIdentity(durable->Peek("/data/IDENTITY")));
   return storage::ReadLog(
-      {.folder = "/data/log", .node = identity.node, .incarnation = identity.incarnation},
-      *durable);
+      {.dir = "/data/log", .node = identity.node, .incarnation = identity.incarnation}, *durable);
 }
 
 }  // namespace flotilla::simulation

@@ -29,7 +29,7 @@ void InspectingRunner::Inspect() {
       shards_.NoteShard(node, replica);
       InspectReplica(node, replica);
     }
-    if (status.directory.replica.has_value()) InspectReplica(node, *status.directory.replica);
+    if (status.metadata.replica.has_value()) InspectReplica(node, *status.metadata.replica);
   }
 }
 

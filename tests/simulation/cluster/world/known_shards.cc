@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <set>
 
-#include "kv/directory/directory.h"
+#include "kv/metadata/metadata.h"
 
 namespace flotilla::simulation {
 
@@ -13,17 +13,18 @@ void KnownShards::NoteShard(NodeIndex node, const node::ReplicaStatus& replica) 
   const auto known = std::find_if(shards_.begin(), shards_.end(),
                                   [&](const auto& shard) { return shard.shard == replica.shard; });
   const sharding::ShardDescriptor said{
-      .shard = replica.shard, .arc = replica.arc, .version = replica.shard_version};
-  seen_shards_.try_emplace({said.shard, said.version}, SeenShard{run_.world.now(), said.arc});
+      .shard = replica.shard, .slot_range = replica.slot_range, .version = replica.shard_version};
+  seen_shards_.try_emplace({said.shard, said.version},
+                           SeenShard{run_.world.now(), said.slot_range});
   if (known == shards_.end()) {
     shards_.push_back(said);
     run_.record.Mark("cluster.child_seen");
-    // The directory chose the id of this shard.
+    // The metadata shard chose the id of this shard.
     if (replica.shard >= kv::kFirstNamedShard) run_.record.Mark("cluster.split_by_size");
     return;
   }
   if (known->version < said.version) *known = said;
-  if (known->version == said.version && !(known->arc == said.arc)) {
+  if (known->version == said.version && !(known->slot_range == said.slot_range)) {
     run_.record.Fail("node " + std::to_string(node) + " has another arc for version " +
                      std::to_string(said.version) + " of shard " + ToString(said.shard));
   }
@@ -32,13 +33,13 @@ void KnownShards::NoteShard(NodeIndex node, const node::ReplicaStatus& replica) 
 ShardId KnownShards::ShardOf(const std::string& key) const {
   const sharding::Slot slot = sharding::SlotOf(key);
   for (const sharding::ShardDescriptor& shard : shards_) {
-    if (shard.arc.Contains(slot)) return shard.shard;
+    if (shard.slot_range.Contains(slot)) return shard.shard;
   }
   return ShardId();
 }
 
 std::vector<ShardId> KnownShards::Groups() const {
-  std::vector<ShardId> groups{kv::kDirectoryShard};
+  std::vector<ShardId> groups{kv::kMetadataShard};
   for (const sharding::ShardDescriptor& shard : shards_) groups.push_back(shard.shard);
   return groups;
 }
@@ -51,19 +52,19 @@ std::vector<NodeIndex> KnownShards::Leaders() const {
   return {leaders.begin(), leaders.end()};
 }
 
-node::Node* KnownShards::DirectoryLeader() const {
-  const auto leader = run_.host->LeaderOf(kv::kDirectoryShard);
+node::Node* KnownShards::MetadataLeader() const {
+  const auto leader = run_.host->LeaderOf(kv::kMetadataShard);
   return leader.has_value() ? run_.host->node(*leader) : nullptr;
 }
 
-std::string KnownShards::WhatArcsLack() const {
+std::string KnownShards::WhatSlotRangesLack() const {
   std::vector<sharding::ShardDescriptor> shards = shards_;
   std::sort(shards.begin(), shards.end(),
-            [](const auto& a, const auto& b) { return a.arc.first < b.arc.first; });
+            [](const auto& a, const auto& b) { return a.slot_range.first < b.slot_range.first; });
   uint32_t next = 0;
   for (const sharding::ShardDescriptor& shard : shards) {
-    if (shard.arc.first.value != next) break;
-    next = shard.arc.last.value + 1u;
+    if (shard.slot_range.first.value != next) break;
+    next = shard.slot_range.last.value + 1u;
   }
   if (next == sharding::kSlotCount) return "";
   return "slot " + std::to_string(next) + " has no owner, or more than one";
@@ -79,9 +80,9 @@ void KnownShards::CheckLoadSplit(const kv::OperationRecord& record) {
   const auto child = seen_shards_.find({record.child, record.shard_version + 1});
   if (parent == seen_shards_.end() || child == seen_shards_.end()) return;
   run_.record.Mark("cluster.split_by_load");
-  sharding::Arc left = parent->second.arc;
+  sharding::SlotRange left = parent->second.slot_range;
   left.last.value = static_cast<uint16_t>(split->at.value - 1);
-  if (!HasKeyIn(left) || !HasKeyIn(child->second.arc)) {
+  if (!HasKeyIn(left) || !HasKeyIn(child->second.slot_range)) {
     run_.record.Fail(ToString(record.step) + " was made by load, and leaves a side without any");
   }
   // The margin allows for clocks that run fast.
@@ -92,10 +93,11 @@ void KnownShards::CheckLoadSplit(const kv::OperationRecord& record) {
   }
 }
 
-bool KnownShards::HasKeyIn(const sharding::Arc& arc) const {
+bool KnownShards::HasKeyIn(const sharding::SlotRange& slot_range) const {
   const std::vector<std::string> keys = run_.options.client.workload.AllKeys();
-  return std::any_of(keys.begin(), keys.end(),
-                     [&](const std::string& key) { return arc.Contains(sharding::SlotOf(key)); });
+  return std::any_of(keys.begin(), keys.end(), [&](const std::string& key) {
+    return slot_range.Contains(sharding::SlotOf(key));
+  });
 }
 
 }  // namespace flotilla::simulation

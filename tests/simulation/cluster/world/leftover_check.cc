@@ -8,7 +8,7 @@
 #include <string_view>
 #include <vector>
 
-#include "kv/directory/directory.h"
+#include "kv/metadata/metadata.h"
 #include "kv/rows/rows.h"
 #include "node/node.h"
 #include "storage/wal/log_format.h"
@@ -19,27 +19,27 @@ namespace {
 
 using std::chrono::milliseconds;
 
-constexpr std::string_view kShardsFolder = "/data/shards/";
+constexpr std::string_view kShardsDir = "/data/shards/";
 constexpr std::string_view kLogPrefix = "/data/log/";
 // The spares are the next segment and the files that the log keeps for later segments.
 constexpr size_t kSparesMax = 4;
 
-// Returns the first component of `path` below `folder`.
-std::string FirstPart(std::string_view path, std::string_view folder) {
-  const std::string_view rest = path.substr(folder.size());
+// Returns the first component of `path` below `dir`.
+std::string FirstPart(std::string_view path, std::string_view dir) {
+  const std::string_view rest = path.substr(dir.size());
   return std::string(rest.substr(0, rest.find('/')));
 }
-std::string StateFolder(const std::string& file) { return file.substr(0, file.rfind('/')); }
+std::string StateDir(const std::string& file) { return file.substr(0, file.rfind('/')); }
 
 // Returns an empty text if every state file belongs to a replica of the node, and each replica has
 // one state.
 std::string StrangeState(const SimDisk& disk, const std::set<std::string>& shards) {
   std::map<std::string, std::string> states;
   for (const std::string& file : disk.FilesBelow("/data/shards")) {
-    const std::string shard = FirstPart(file, kShardsFolder);
+    const std::string shard = FirstPart(file, kShardsDir);
     if (!shards.contains(shard)) return file + ", and there is no replica of that shard";
-    const std::string& state = states.try_emplace(shard, StateFolder(file)).first->second;
-    if (state != StateFolder(file)) return StateFolder(file) + " beside " + state;
+    const std::string& state = states.try_emplace(shard, StateDir(file)).first->second;
+    if (state != StateDir(file)) return StateDir(file) + " beside " + state;
   }
   return "";
 }
@@ -86,11 +86,11 @@ std::string StrangeRow(const storage::Engine& engine, ShardId shard) {
   const auto state = view.ok() ? kv::LoadApplied(**view, shard) : view.status();
   if (!state.ok()) return "a state that cannot be read: " + state.status().ToString();
   const auto rows = (*view)->NewIterator();
-  if (shard != kv::kDirectoryShard) {
+  if (shard != kv::kMetadataShard) {
     for (rows->Seek(kv::AllDataRowsBegin()); rows->Valid(); rows->Next()) {
       if (rows->key() >= kv::AllDataRowsEnd()) break;
       const std::string_view key = kv::UserKey(rows->key());
-      if (!state->descriptor.arc.Contains(sharding::SlotOf(key))) {
+      if (!state->descriptor.slot_range.Contains(sharding::SlotOf(key))) {
         return "a row of key " + std::string(key) + ", which is another shard's";
       }
     }
@@ -100,16 +100,16 @@ std::string StrangeRow(const storage::Engine& engine, ShardId shard) {
 
 std::string GarbageCheck::WhatIsKept(NodeIndex node) {
   std::string kept;
-  for (const auto& [folder, engine] : run_.host->engines(node).open()) {
-    if (within_rule_.contains({node, folder})) continue;
+  for (const auto& [dir, engine] : run_.host->engines(node).open()) {
+    if (within_rule_.contains({node, dir})) continue;
     const absl::StatusOr<storage::SpaceUse> use = engine->MeasureSpace();
     if (!use.ok()) return "a state that cannot be measured: " + use.status().ToString();
     const uint64_t live = use->bytes - use->garbage_bytes;
     if (use->garbage_bytes <= live + run_.options.node.reclaim_slack_bytes) {
-      within_rule_.emplace(node, folder);
+      within_rule_.emplace(node, dir);
     } else {
       kept = std::to_string(use->garbage_bytes) + " bytes of garbage beside " +
-             std::to_string(live) + " of rows in " + folder;
+             std::to_string(live) + " of rows in " + dir;
     }
   }
   return kept;
@@ -145,7 +145,7 @@ std::string LeftoverCheck::WhatIsLeftOver(NodeIndex node) {
   }
   const node::NodeStatus status = process->Status();
   std::vector<node::ReplicaStatus> replicas = status.replicas;
-  if (status.directory.replica.has_value()) replicas.push_back(*status.directory.replica);
+  if (status.metadata.replica.has_value()) replicas.push_back(*status.metadata.replica);
   std::set<std::string> shards;
   for (const node::ReplicaStatus& replica : replicas) {
     shards.insert(ToString(replica.shard));
@@ -160,8 +160,8 @@ std::string LeftoverCheck::WhatIsLeftOver(NodeIndex node) {
   if (std::string strange = StrangeSegment(disk, status.log.bytes); !strange.empty()) {
     return strange;
   }
-  for (const auto& [folder, engine] : engines) {
-    const ShardId shard = ShardOfState(folder);
+  for (const auto& [dir, engine] : engines) {
+    const ShardId shard = ShardOfState(dir);
     const std::string strange = StrangeRow(*engine, shard);
     if (!strange.empty()) return strange + " in shard " + ToString(shard);
   }

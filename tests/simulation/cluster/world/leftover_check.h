@@ -32,7 +32,7 @@ class GarbageCheck {
 
  private:
   ClusterRun& run_;
-  std::set<std::pair<NodeIndex, std::string>> within_rule_;  // by node and folder
+  std::set<std::pair<NodeIndex, std::string>> within_rule_;  // by node and directory
 };
 
 class LeftoverCheck {

@@ -112,7 +112,7 @@ SimClient::Surroundings LibraryClients::MakeSurroundings() const {
                                        .history = run_.history,
                                        .next_process = run_.next_process,
                                        .endpoints = {},
-                                       .directory = MachineAt};
+                                       .resolver = MachineAt};
   for (NodeIndex node = 0; node < run_.options.machines(); ++node) {
     surroundings.endpoints.push_back(ClientEndpoint(node));
   }

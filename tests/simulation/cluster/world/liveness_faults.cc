@@ -118,7 +118,7 @@ std::map<ShardId, Term> LivenessFaults::ReadyForHandOver(NodeIndex node) const {
     return sender != nullptr && std::ranges::count(sender->Status().connected, NodeOf(to)) > 0;
   };
   node::NodeStatus status = run_.host->node(node)->Status();
-  if (status.directory.replica.has_value()) status.replicas.push_back(*status.directory.replica);
+  if (status.metadata.replica.has_value()) status.replicas.push_back(*status.metadata.replica);
   for (const node::ReplicaStatus& replica : status.replicas) {
     const raft::RaftStatus& leader = replica.raft;
     const auto keeps_up = [&](const raft::PeerProgress& peer) {

@@ -35,7 +35,7 @@ void LogAudit::OnBatch(const storage::BatchView& batch, std::string_view bytes,
   for (uint32_t i = 0; i < batch.header.item_count; ++i) {
     const absl::StatusOr<storage::Item> item = storage::DecodeItem(bytes, in);
     if (!item.ok()) return record_.Fail("log audit: " + item.status().ToString());
-    if (item->header.kind == storage::ItemKind::kCensus) continue;
+    if (item->header.kind == storage::ItemKind::kIndexRecord) continue;
     Group& group = groups_[item->header.group];
     if (const std::string changed = WhatChanges(*item, group); !changed.empty()) {
       return Fail(item->header.group, "its " + std::string(ItemKindName(item->header.kind)) +
@@ -63,8 +63,8 @@ std::string LogAudit::WhatChanges(const storage::Item& item, const Group& group)
   storage::GroupState expected = group.state.value_or(written);
   expected.hard_state = group.hard_state.value_or(expected.hard_state);
   if (compacts) {
-    // A new descent comes as a compaction that drops nothing.
-    if (written.snapshot == expected.snapshot) expected.descent = written.descent;
+    // A new copy history comes as a compaction that drops nothing.
+    if (written.snapshot == expected.snapshot) expected.copy_history = written.copy_history;
     expected.snapshot = written.snapshot;
     expected.engine_note = written.engine_note;
   }

@@ -84,8 +84,8 @@ bool MachineLoss::CanSpare(const std::set<NodeIndex>& machines) const {
         machines.begin(), machines.end(),
         [&settled](NodeIndex node) { return HasMemberOn(settled->voters, NodeOf(node)); });
     if (voters + spared != all || 2 * voters <= all) return false;
-    // The balancer aims at as many replicas as there were founders. It may still move one of these
-    // few to a spared machine, or remove another.
+    // The balancer aims at as many replicas as there were initial nodes. It may still move one of
+    // these few to a spared machine, or remove another.
     if (run_.options.node.balance && std::min<size_t>(all, run_.options.nodes) < 3) return false;
   }
   return true;

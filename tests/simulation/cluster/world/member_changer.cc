@@ -32,12 +32,12 @@ void MemberChanger::ChangeSomeMembership() {
 
 // One node at a time is told to drain or leave. The node chosen before returns to service.
 void MemberChanger::ChangeSomeDuty() {
-  node::Node* const leader = shards_.DirectoryLeader();
+  node::Node* const leader = shards_.MetadataLeader();
   if (leader == nullptr) return;
   const NodeId chosen = NodeOf(static_cast<NodeIndex>(run_.random.Below(run_.options.machines())));
   const auto duty =
       run_.random.Chance(1, 2) ? sharding::NodeDuty::kDrain : sharding::NodeDuty::kLeave;
-  const std::vector<sharding::NodeRecord> nodes = leader->Status().directory.nodes;
+  const std::vector<sharding::NodeRecord> nodes = leader->Status().metadata.nodes;
   RetireWhoLeft(nodes);
   const bool leaves = std::any_of(nodes.begin(), nodes.end(), [this](const auto& node) {
     return node.duty == sharding::NodeDuty::kLeave &&
@@ -55,7 +55,7 @@ void MemberChanger::ChangeSomeDuty() {
   }
 }
 
-// Takes a random step that an operator could take. The step keeps at least half of the founding
+// Takes a random step that an operator could take. The step keeps at least half of the bootstrap
 // number of voters, and uses only machines that still exist.
 void MemberChanger::ChangeMembership(node::Node& leader, const node::ReplicaStatus& replica) {
   const raft::Configuration& now = replica.raft.configuration;
@@ -96,7 +96,7 @@ void MemberChanger::RetireWhoLeft(const std::vector<sharding::NodeRecord>& nodes
     const node::Node* const node = run_.host->node(machine);
     if (node == nullptr) continue;
     const node::NodeStatus status = node->Status();
-    if (!status.replicas.empty() || status.directory.replica.has_value()) continue;
+    if (!status.replicas.empty() || status.metadata.replica.has_value()) continue;
     run_.record.Mark("cluster.node_retired");
     supervisor_.NoteRetired(machine);
     run_.host->machine(machine).Kill();

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
-#include "kv/directory/directory.h"
+#include "kv/metadata/metadata.h"
 #include "node/node.h"
 #include "node/placement/balancer.h"
 #include "node/placement/requested_step.h"
@@ -19,7 +19,7 @@ namespace {
 
 using std::chrono::milliseconds;
 
-// The directory gives up a split after two minutes if no majority has prepared it.
+// The metadata shard gives up a split after two minutes if no majority has prepared it.
 constexpr Duration kOperationsLimit = std::chrono::minutes(5);
 
 // Returns whether the balancer sent a replica to the target of a cancelled operation too soon.
@@ -37,7 +37,7 @@ bool DoesAgain(const kv::OperationRecord& later, const kv::OperationRecord& canc
 // A removal is requested only for a shard with a replica to spare, because the disk of another
 // replica may be damaged.
 void OperationRequester::AskForSomeOperation() {
-  node::Node* const leader = shards_.DirectoryLeader();
+  node::Node* const leader = shards_.MetadataLeader();
   if (leader == nullptr) return;
   const ShardId shard = run_.random.Pick(shards_.Groups());
   const auto home = run_.host->LeaderOf(shard);
@@ -67,7 +67,7 @@ void OperationRequester::AskForSomeOperation() {
 }
 
 void OperationRequester::CancelSomeOperation() {
-  node::Node* const leader = shards_.DirectoryLeader();
+  node::Node* const leader = shards_.MetadataLeader();
   if (leader == nullptr) return;
   const auto operations = leader->Operations();
   if (!operations.ok()) return;
@@ -84,7 +84,7 @@ void OperationRequester::CancelSomeOperation() {
 // The checkers know the limits of keys and values, and the faults the number of replicas, so these
 // stay. tests/node/placement/settings_test.cc changes them.
 void OperationRequester::ChangeSomeSetting() {
-  node::Node* const leader = shards_.DirectoryLeader();
+  node::Node* const leader = shards_.MetadataLeader();
   if (leader == nullptr) return;
   const auto millis = static_cast<uint64_t>(run_.world.now() / milliseconds(1));
   leader->ChangeSettings(
@@ -104,7 +104,7 @@ bool OperationRequester::CarryOutOperations() {
     if (!id.has_value()) continue;
     run_.record.Trace("asks to " + ToString(*step));
     if (!AwaitOperations()) return false;
-    const auto operations = shards_.DirectoryLeader()->Operations();
+    const auto operations = shards_.MetadataLeader()->Operations();
     for (const node::OperationStatus& operation : *operations) {
       if (operation.record.id != *id) continue;
       run_.record.Mark("cluster.operation_carried_out");
@@ -153,7 +153,7 @@ std::optional<sharding::Step> OperationRequester::DrawFeasibleStep() {
       lost.push_back(node);
     }
   }
-  const bool splits = shard != kv::kDirectoryShard && splitter_.may_split();
+  const bool splits = shard != kv::kMetadataShard && splitter_.may_split();
   if (splits && run_.random.Chance(1, 2)) {
     splitter_.CountSplit();
     const std::string key = run_.random.Pick(run_.options.client.workload.AllKeys());
@@ -172,7 +172,7 @@ std::optional<kv::OperationId> OperationRequester::BeginOperation(const sharding
   auto begun = std::make_shared<std::optional<absl::StatusOr<kv::OperationId>>>();
   bool maybe_begun = false;
   while (!run_.record.failed()) {
-    if (node::Node* const leader = shards_.DirectoryLeader()) {
+    if (node::Node* const leader = shards_.MetadataLeader()) {
       begun->reset();
       leader->BeginOperation(step, [begun](auto operation) { *begun = std::move(operation); });
     }
@@ -195,7 +195,7 @@ std::optional<kv::OperationId> OperationRequester::BeginOperation(const sharding
 }
 
 std::string OperationRequester::WhatRunsStill() const {
-  node::Node* const leader = shards_.DirectoryLeader();
+  node::Node* const leader = shards_.MetadataLeader();
   if (leader == nullptr) return "the directory has no leader";
   const auto operations = leader->Operations();
   if (!operations.ok()) return operations.status().ToString();
@@ -209,7 +209,7 @@ std::string OperationRequester::WhatRunsStill() const {
 }
 
 void OperationRequester::NoteEndedOperations() {
-  const auto operations = shards_.DirectoryLeader()->Operations();
+  const auto operations = shards_.MetadataLeader()->Operations();
   for (auto operation = operations->begin(); operation != operations->end(); ++operation) {
     run_.record.Mark("cluster.operation_" + std::string(ToString(operation->record.state)));
     shards_.CheckLoadSplit(operation->record);
@@ -224,7 +224,7 @@ void OperationRequester::NoteEndedOperations() {
                        ", which counts as cancelled");
     }
     // A shard has one operation at a time, so a later one began after this one ended. The times
-    // come from the clock of the directory's leader.
+    // come from the clock of the metadata leader.
     for (auto later = std::next(operation); later != operations->end(); ++later) {
       if (!DoesAgain(later->record, operation->record)) continue;
       run_.record.Fail(

@@ -1,4 +1,4 @@
-// The OperationRequester asks the directory to begin and cancel operations, such as moves and
+// The OperationRequester asks the metadata shard to begin and cancel operations, such as moves and
 // splits, and checks that all of them end. A wait returns false if the run has failed.
 #ifndef FLOTILLA_TESTS_SIMULATION_CLUSTER_WORLD_OPERATION_REQUESTER_H_
 #define FLOTILLA_TESTS_SIMULATION_CLUSTER_WORLD_OPERATION_REQUESTER_H_
@@ -28,14 +28,14 @@ class OperationRequester {
         convergence_(convergence),
         splitter_(splitter) {}
 
-  // These three act in the safety phase, where the directory may refuse.
+  // These three act in the safety phase, where the metadata shard may refuse.
   void AskForSomeOperation();
   void CancelSomeOperation();
   void ChangeSomeSetting();
 
   // Requests up to two operations, which the core must complete without the lost machines.
   bool CarryOutOperations();
-  // Waits until the leader of the directory reports that all operations have ended.
+  // Waits until the leader of the metadata shard reports that all operations have ended.
   bool AwaitOperations();
 
  private:

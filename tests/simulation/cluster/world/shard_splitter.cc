@@ -25,12 +25,13 @@ void ShardSplitter::Split(sharding::ShardDescriptor shard) {
   std::vector<sharding::Slot> places;
   for (const std::string& key : run_.options.client.workload.AllKeys()) {
     const sharding::Slot slot = sharding::SlotOf(key);
-    if (shard.arc.IsCutBy(slot)) places.push_back(slot);
+    if (shard.slot_range.IsCutBy(slot)) places.push_back(slot);
   }
   if (places.empty() || run_.random.Chance(1, 4)) {
-    const uint64_t any = run_.random.Between(shard.arc.first.value, shard.arc.last.value);
+    const uint64_t any =
+        run_.random.Between(shard.slot_range.first.value, shard.slot_range.last.value);
     places.assign(1, {static_cast<uint16_t>(any)});
-    if (!shard.arc.IsCutBy(places.front())) return;
+    if (!shard.slot_range.IsCutBy(places.front())) return;
   }
   const kv::SplitShard split{.child = ShardId(kFirstChild + children_++),
                              .at = run_.random.Pick(places),

@@ -21,7 +21,7 @@ class ShardSplitter {
   // Does nothing once the limit is reached.
   void SplitSomeShard();
 
-  // Splits that are requested from the directory count against the same limit.
+  // Splits that are requested from the metadata shard count against the same limit.
   bool may_split() const { return children_ < kChildrenMax; }
   void CountSplit() { ++children_; }
 

@@ -29,7 +29,7 @@ bool StandstillCheck::AwaitStandstill() {
   Duration end = run_.world.now() + run_.options.liveness_limit;
   Duration window =
       kStandstill * run_.options.node.tick * run_.options.node.raft.election_timeout_ticks;
-  // A new leader of the directory listens this long before it acts.
+  // A new leader of the metadata shard listens this long before it acts.
   if (run_.options.node.balance) window = std::max<Duration>(window, kBalancerListens);
   if (run_.options.steady_interval > Duration::zero()) {
     // The balancer needs this long to measure the load after a change.
@@ -68,7 +68,7 @@ StandstillCheck::Offices StandstillCheck::NewestOffices() const {
 bool StandstillCheck::IsBalancing() const {
   return std::any_of(supervisor_.core().begin(), supervisor_.core().end(), [this](NodeIndex node) {
     return run_.host->node(node) != nullptr &&
-           !run_.host->node(node)->Status().directory.under_way.empty();
+           !run_.host->node(node)->Status().metadata.under_way.empty();
   });
 }
 

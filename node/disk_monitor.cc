@@ -1,0 +1,87 @@
+#include "node/disk_monitor.h"
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+#include "node/api/errors.h"
+
+namespace flotilla::node {
+
+namespace {
+
+void LogDiskCondition(const DiskStatus& disk, Logger& logger) {
+  constexpr Duration kUnit = std::chrono::milliseconds(1);
+  if (disk.condition == DiskCondition::kHung) {
+    logger.Error("disk_hung");
+  } else if (disk.condition == DiskCondition::kSlow) {
+    logger.Warning("disk_slow", {{"sync_ms", disk.sync_time / kUnit},
+                                 {"peer_sync_ms", disk.peer_sync_time / kUnit}});
+  } else {
+    logger.Info("disk_responsive");
+  }
+}
+
+}  // namespace
+
+DiskMonitor::DiskMonitor(ReplicaContext& context, HostState& state, const ReplicaTable& replicas,
+                         const ShardLocator& locator)
+    : context_(context),
+      state_(state),
+      replicas_(replicas),
+      locator_(locator),
+      sequence_(env_.sequences.NewSequence(SequenceSource::Use::kRead, env_.executor)),
+      probe_(env_.disk, context.options.data_dir, env_.clock, env_.sequences, env_.executor) {
+  OnSpaceChecked(env_.disk.FreeBytes(context.options.data_dir));
+}
+
+void DiskMonitor::CheckSpace() {
+  auto free_bytes = std::make_shared<absl::StatusOr<uint64_t>>();
+  sequence_->Run([disk = &env_.disk, path = context_.options.data_dir,
+                  free_bytes] { *free_bytes = disk->FreeBytes(path); },
+                 lifetime_.Guard([this, free_bytes] { OnSpaceChecked(std::move(*free_bytes)); }));
+}
+
+void DiskMonitor::OnSpaceChecked(absl::StatusOr<uint64_t> free_bytes) {
+  if (!free_bytes.ok()) return;
+  state_.free_disk_bytes = *free_bytes;
+  const uint64_t reserve = context_.options.disk_reserve_bytes;
+  // The engines stop at a quarter of the reserve, and deletes with them. A check misses what they
+  // have yet to flush, so it hands out only a part of the rest.
+  state_.rewrite_bytes_max = (*free_bytes - std::min(*free_bytes, reserve / 8 * 3)) / 8;
+  context_.pacing.rewritten_bytes = 0;
+  // Leaderships move when this changes. The margin keeps them from following every compacted file.
+  const bool low = *free_bytes < (state_.disk_low ? reserve + reserve / 8 : reserve);
+  if (low == state_.disk_low) return;
+  state_.disk_low = low;
+  if (low) {
+    env_.logger.Error("disk_low", {{"free_bytes", *free_bytes},
+                                   {"reserve_bytes", context_.options.disk_reserve_bytes}});
+  } else {
+    env_.logger.Info("disk_recovered", {{"free_bytes", *free_bytes}});
+  }
+  for (const auto& [shard, replica] : replicas_.running()) context_.host.RequestTurn(shard);
+}
+
+void DiskMonitor::CheckHealth(const std::vector<std::shared_ptr<Replica>>& replicas) {
+  DiskHealth& health = state_.disk_health;
+  DiskTiming timing = probe_.Tick();
+  const MonoTime now = env_.clock.Now();
+  // The log may be on a device of its own.
+  timing.waiting =
+      std::max(timing.waiting, now - context_.log.Status().writing_since.value_or(now));
+  const DiskCondition before = health.status().condition;
+  health.Tick(now, context_.options.tick, timing);
+  if (health.status().condition != before) LogDiskCondition(health.status(), env_.logger);
+  if (!health.is_stalled()) return;
+  // Disks that all take seconds for a sync would pass the leaderships round for ever.
+  const bool are_peers_faster = health.status().peer_sync_time < std::chrono::seconds(1);
+  for (const std::shared_ptr<Replica>& replica : replicas) {
+    // Raft notices a hung disk only in a shard that writes.
+    if (health.is_hung() && are_peers_faster) replica->membership().GiveUpLeadership();
+    // The retries of these requests go to other nodes.
+    if (locator_.Bypasses(*replica)) replica->requests().FailAll(NoLeader());
+  }
+}
+
+}  // namespace flotilla::node

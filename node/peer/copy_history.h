@@ -1,0 +1,53 @@
+// Which replicas a replica's rows were copied from (decision 30). A copy has all the damage of its
+// source, so the two are one witness until a comparison has found the whole shard to agree.
+#ifndef FLOTILLA_NODE_PEER_COPY_HISTORY_H_
+#define FLOTILLA_NODE_PEER_COPY_HISTORY_H_
+
+#include <cstddef>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+
+#include "base/ids.h"
+#include "base/limit.h"
+
+namespace flotilla::node {
+
+// The source of the snapshot that a replica has installed, that source's source, and so on. The
+// child of a split keeps its parent's replica ids, so these hold for it too.
+//
+// nullopt: unknown, so the replica may be a copy of any other. That is always so before
+// kv::kVersionWithCopyHistory, which keeps the formats below from older builds.
+using Ancestors = std::optional<std::set<ReplicaId>>;
+// A shard that is never compared would collect ancestors for ever.
+FLOTILLA_LIMIT(size_t, kAncestorsMax, 64, 2);
+
+struct CopyHistory {
+  Ancestors ancestors{};
+  // The replica has had its state since this index, or for longer.
+  LogIndex copied_at{};
+
+  // Of an initial node, and of a replica that has agreed with all others since it was copied.
+  static CopyHistory Independent() { return {.ancestors = std::set<ReplicaId>()}; }
+  friend bool operator==(const CopyHistory&, const CopyHistory&) = default;
+};
+
+// The ancestors of a copy of `source`, which has `of_source`. A long chain becomes unknown.
+Ancestors AncestorsOfCopy(ReplicaId source, Ancestors of_source);
+
+// For a format whose tag implies that the ancestors are known.
+void AncestorsFields(auto& ancestors, auto& codec) {
+  codec.Implied(ancestors, true);
+  codec.AtMost(kAncestorsMax, *ancestors);
+}
+
+// For the log. An unknown copy history is empty.
+std::string EncodeCopyHistory(const CopyHistory& copy_history);
+// Bytes that it cannot read give an unknown copy history. `log_begins` is the index behind which
+// the replica's log begins; no snapshot was installed later.
+CopyHistory DecodeCopyHistory(std::string_view bytes, LogIndex log_begins);
+
+}  // namespace flotilla::node
+
+#endif  // FLOTILLA_NODE_PEER_COPY_HISTORY_H_

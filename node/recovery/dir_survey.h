@@ -1,0 +1,18 @@
+// Reads a stopped node's replicas from end to end, and changes nothing.
+#ifndef FLOTILLA_NODE_RECOVERY_DIR_SURVEY_H_
+#define FLOTILLA_NODE_RECOVERY_DIR_SURVEY_H_
+
+#include "absl/functional/function_ref.h"
+#include "absl/status/statusor.h"
+#include "node/recovery/stopped_dir.h"
+#include "node/recovery/survey.h"
+
+namespace flotilla::node {
+
+// A damaged replica is noted in the survey. Any other error fails it: a missing permission must not
+// pass for lost data. `begins` hears of each shard before it is read.
+absl::StatusOr<NodeSurvey> SurveyDir(StoppedDir& dir, absl::FunctionRef<void(ShardId)> begins);
+
+}  // namespace flotilla::node
+
+#endif  // FLOTILLA_NODE_RECOVERY_DIR_SURVEY_H_

@@ -1,0 +1,57 @@
+// Takes a replica's admitted writes to the log. A leader packs them into entries, each with the
+// time since the last one, and a follower forwards them to the leader. ReplicaRequests owns this
+// object.
+//
+//   Add --> waits for the turn --Propose--> core --> ... --> applied --> answer
+#ifndef FLOTILLA_NODE_REPLICA_SERVING_REPLICA_WRITES_H_
+#define FLOTILLA_NODE_REPLICA_SERVING_REPLICA_WRITES_H_
+
+#include <optional>
+#include <vector>
+
+#include "node/replica/serving/write_throttle.h"
+#include "node/replica/shared/replica_shared.h"
+#include "node/requests/pending_writes.h"
+#include "node/state/outage_watch.h"
+#include "node/state/shard_clock.h"
+
+namespace flotilla::node {
+
+class ReplicaWrites {
+ public:
+  // `split_at` is set only for a child that a split has just made (see ReplicaStart).
+  ReplicaWrites(ReplicaShared& shared, std::optional<MonoTime> split_at);
+
+  void Add(PendingWrite write);
+  // Queues an internal command, such as a split. It fails unless this replica leads.
+  void RunCommand(kv::Operation operation, WriteDone done);
+  void ProposeOrForward();
+
+  void Tick() { throttle_.Tick(shared_.engine_stats.level0_files); }
+  void OnAppended(const std::vector<raft::Entry>& entries);
+  void OnSnapshotInstalled(LogIndex index);
+  // Records that the writes up to this entry have reached a stage, and tells the stage observer.
+  void MarkStage(Stage stage, LogIndex upto);
+
+  PendingWrites& pending() { return writes_; }
+  size_t size() const { return writes_.size(); }
+  const ShardClock& clock() const { return clock_; }
+
+ private:
+  // Returns the time for the next entry, or nullopt while this leader waits for its peers' clocks.
+  std::optional<kv::Elapsed> ElapsedToLog(MonoTime now, WallTime stamp) const;
+  void ProposeInRound();
+  void ProposeWaiting();
+  void ForwardWaiting();
+
+  ReplicaShared& shared_;
+  ReplicaContext& context_ = shared_.context;
+  PendingWrites writes_;
+  WriteThrottle throttle_;
+  ShardClock clock_;
+  OutageWatch outage_;
+};
+
+}  // namespace flotilla::node
+
+#endif  // FLOTILLA_NODE_REPLICA_SERVING_REPLICA_WRITES_H_

@@ -1,0 +1,68 @@
+// What all parts of one replica look at: its consensus core and its applied state. Replica owns it.
+// Only Replica and SnapshotInstaller assign to its fields, and LogTrimmer renews `engine_stats`.
+#ifndef FLOTILLA_NODE_REPLICA_SHARED_REPLICA_SHARED_H_
+#define FLOTILLA_NODE_REPLICA_SHARED_REPLICA_SHARED_H_
+
+#include <functional>
+#include <memory>
+#include <utility>
+
+#include "node/peer/copy_history.h"
+#include "node/replica/shared/replica_context.h"
+#include "node/replica/shared/replica_phase.h"
+#include "node/state/applier.h"
+#include "raft/raft_core.h"
+
+namespace flotilla::node {
+
+struct ReplicaShared {
+  MonoTime Now() const { return context.env.clock.Now(); }
+  // Has Replica::Turn run in the node's next turn.
+  void RequestTurn() const { context.host.RequestTurn(shard); }
+  // Wraps a callback so that it does nothing once the replica is gone. Unlike Lifetime::Guard, it
+  // keeps the replica alive while the callback runs.
+  template <typename Callback>
+  auto Alive(Callback callback) const {
+    return [weak = lifetime, callback = std::move(callback)](auto&&... arguments) mutable {
+      if (const std::shared_ptr<void> replica = weak.lock()) {
+        callback(std::forward<decltype(arguments)>(arguments)...);
+      }
+    };
+  }
+
+  bool IsLeader() const { return core.role() == raft::Role::kLeader; }
+  // Whether the replica runs, has a state and knows a leader, so that it can serve linearizable
+  // reads.
+  bool HasLeader() const;
+  // Whether the applied state has deadlines, and lacks the time since its newest leader took over.
+  bool AwaitsFirstTick() const;
+  Route CurrentRoute() const;
+  // The refusal of a call that only the leader takes.
+  absl::Status NotTheLeader() const;
+
+  const ShardId shard;
+  const raft::Member self;
+  ReplicaContext& context;
+  raft::RaftCore core;
+  Applier applier;
+  // Stops the whole replica.
+  const std::function<void(const absl::Status& why)> fail;
+  // Expires with the replica. It is set right after construction.
+  std::weak_ptr<void> lifetime;
+  ReplicaPhase phase;
+
+  // These describe the state after the last batch that the applier has reported.
+  // applied.index equals core.applied(), except while a snapshot is being installed.
+  kv::AppliedState applied;
+  storage::EngineStats engine_stats;
+  // Counts the fields of hashes in all batches so far.
+  uint64_t fields_written = 0;
+  // The latest batch began at this time.
+  MonoTime apply_started;
+  // Of the applier's state. The log has it too.
+  CopyHistory copy_history{};
+};
+
+}  // namespace flotilla::node
+
+#endif  // FLOTILLA_NODE_REPLICA_SHARED_REPLICA_SHARED_H_

@@ -1,0 +1,246 @@
+#include "node/state/data_dir.h"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include "base/check.h"
+#include "base/coding.h"
+#include "base/crc32c.h"
+#include "base/field_codec.h"
+#include "base/status_macros.h"
+#include "kv/cluster_version.h"
+#include "node/peer/address_codec.h"
+
+namespace flotilla::node {
+
+namespace {
+
+constexpr uint8_t kIdentityKind = 0x49;  // 'I'
+
+constexpr std::string_view kLockFile = "LOCK";
+constexpr std::string_view kIdentityFile = "IDENTITY";
+// A backup, so that the node survives a bad sector in IDENTITY. It is never older than IDENTITY.
+constexpr std::string_view kIdentityCopyFile = "IDENTITY.copy";
+// Exists in the log's directory while the node belongs to a cluster. It marks the directory as the
+// node's original log, even while the log is still empty.
+constexpr std::string_view kLogMarkerFile = "MEMBER";
+// Created once the log names a replica. From then on the log always names one, or a tombstone.
+constexpr std::string_view kLogInUseFile = "IN_USE";
+constexpr std::string_view kShardsDir = "shards";
+
+// Refuses a directory with foreign files: it may belong to another program.
+absl::Status CheckEmpty(Disk& disk, const std::string& path) {
+  FLOTILLA_ASSIGN_OR_RETURN(const std::vector<std::string> names, disk.List(path));
+  for (const std::string& name : names) {
+    // A crash while the directory was formatted leaves these; with data in them, IDENTITY was lost.
+    if (name == kShardsDir) {
+      FLOTILLA_ASSIGN_OR_RETURN(const auto shards, disk.List(JoinPath(path, name)));
+      if (shards.empty()) continue;
+    }
+    if (name == kLockFile || name == std::string(kIdentityFile) + ".tmp" || name == "lost+found") {
+      continue;
+    }
+    return absl::FailedPreconditionError("data directory " + path + " holds " + name +
+                                         " but no IDENTITY: it does not belong to Flotilla");
+  }
+  return absl::OkStatus();
+}
+
+// The names of the directory and of the directories above, which may have been created with it,
+// must survive: peers are about to learn the incarnation.
+absl::Status SyncOwnName(Disk& disk, const std::string& path) {
+  FLOTILLA_RETURN_IF_ERROR(disk.SyncDir(ParentDir(path)));
+  for (std::string above = ParentDir(path); above != "/" && above != ".";) {
+    above = ParentDir(above);
+    absl::Status synced = disk.SyncDir(above);
+    // A directory that this process may not read was there before it.
+    if (!synced.ok() && synced.code() != absl::StatusCode::kPermissionDenied) return synced;
+  }
+  return absl::OkStatus();
+}
+
+absl::StatusOr<Identity> Format(Disk& disk, const std::string& path, NodeId node, Random& random) {
+  FLOTILLA_RETURN_IF_ERROR(CheckEmpty(disk, path));
+  Identity identity{.node = node, .incarnation = Incarnation(random.Next() | 1)};
+  // Replicas sync only the names inside this directory, so its own name must be synced here.
+  FLOTILLA_RETURN_IF_ERROR(disk.CreateDir(JoinPath(path, kShardsDir)));
+  FLOTILLA_RETURN_IF_ERROR(
+      ReplaceFileDurably(disk, JoinPath(path, kIdentityFile), EncodeIdentity(identity)));
+  FLOTILLA_RETURN_IF_ERROR(SyncOwnName(disk, path));
+  return identity;
+}
+
+// The fields after the node's id.
+void IdentityFields(auto& identity, auto codec) {
+  codec(identity.incarnation, identity.cluster, identity.plan);
+  codec.AtMost(kMaxListedNodes, identity.initial_members);
+}
+
+absl::StatusOr<Identity> DecodeIdentityUpTo(uint32_t version, std::string_view bytes) {
+  // Every version ends with a checksum. Check it first, so that a corrupt version byte is not
+  // mistaken for a newer format.
+  const std::optional<std::string_view> body = WithoutCrc32c(bytes);
+  if (!body.has_value()) return absl::DataLossError("IDENTITY is damaged: checksum mismatch");
+  Decoder in(*body);
+  FormatHeader header;
+  FLOTILLA_RETURN_IF_ERROR(
+      ReadFormatHeader(in, kIdentityKind, static_cast<uint8_t>(version), "IDENTITY", &header));
+  Identity identity;
+  identity.cluster_version = header.version;
+  identity.node = NodeId(in.Fixed64());
+  IdentityFields(identity, FieldReader(in));
+  FLOTILLA_RETURN_IF_ERROR(in.Finish("IDENTITY"));
+  return identity;
+}
+
+absl::StatusOr<Identity> ReadIdentity(Disk& disk, const std::string& file, uint32_t version) {
+  FLOTILLA_ASSIGN_OR_RETURN(const std::string bytes, ReadWholeFile(disk, file));
+  return DecodeIdentityUpTo(version, bytes);
+}
+
+// Restores either file from the other. A failed restore, such as on a full disk, is ignored.
+absl::StatusOr<Identity> ReadEitherIdentity(Disk& disk, const std::string& path, uint32_t version) {
+  const std::string file = JoinPath(path, kIdentityFile);
+  const std::string copy_file = JoinPath(path, kIdentityCopyFile);
+  absl::StatusOr<Identity> identity = ReadIdentity(disk, file, version);
+  if (!identity.ok() && !absl::IsDataLoss(identity.status())) return identity;
+  const absl::StatusOr<Identity> copy = ReadIdentity(disk, copy_file, version);
+  if (identity.ok()) {
+    const std::string bytes = EncodeIdentity(*identity);
+    if (!copy.ok() || EncodeIdentity(*copy) != bytes) {
+      ReplaceFileDurably(disk, copy_file, bytes).IgnoreError();
+    }
+  } else if (copy.ok()) {
+    ReplaceFileDurably(disk, file, EncodeIdentity(*copy)).IgnoreError();
+    identity = copy;
+  }
+  return identity;
+}
+
+absl::Status LogIsGone(const std::string& path) {
+  return absl::DataLossError(
+      "the write-ahead log " + path +
+      " is gone, and with it what this node has promised to its peers; "
+      "mount or put back the log, or else replace the node and keep this directory");
+}
+
+bool IsLive(const std::vector<std::pair<ShardId, Generation>>& live, const std::string& shard,
+            const std::string& generation) {
+  return std::any_of(live.begin(), live.end(), [&](const auto& named) {
+    return ToString(named.first) == shard && ToString(named.second) == generation;
+  });
+}
+
+}  // namespace
+
+std::string EncodeIdentity(const Identity& identity) {
+  std::string out;
+  // The format version is the cluster version, which every release checks before all else.
+  PutFormatHeader(out, kIdentityKind, static_cast<uint8_t>(identity.cluster_version));
+  PutFixed64(out, identity.node.value());
+  IdentityFields(identity, FieldWriter(out));
+  return WithCrc32c(std::move(out));
+}
+
+absl::StatusOr<Identity> DecodeIdentity(std::string_view bytes) {
+  return DecodeIdentityUpTo(kv::kNewestClusterVersion, bytes);
+}
+
+DataDir::DataDir(Disk& disk, std::string path, std::unique_ptr<FileLock> lock, Identity identity)
+    : disk_(disk), path_(std::move(path)), lock_(std::move(lock)), identity_(std::move(identity)) {}
+
+absl::StatusOr<std::unique_ptr<DataDir>> DataDir::Open(Disk& disk, const std::string& path,
+                                                       NodeId node, Random& random,
+                                                       uint32_t supported_version) {
+  FLOTILLA_RETURN_IF_ERROR(Annotate(disk.CreateDir(path), "cannot create the data directory"));
+  auto lock = disk.Lock(JoinPath(path, kLockFile));
+  if (!lock.ok()) return Annotate(lock.status(), "cannot lock data directory " + path);
+
+  const std::string file = JoinPath(path, kIdentityFile);
+  FLOTILLA_ASSIGN_OR_RETURN(const bool exists, disk.Exists(file));
+  Identity identity;
+  if (exists) {
+    FLOTILLA_ASSIGN_OR_RETURN(identity, ReadEitherIdentity(disk, path, supported_version));
+  } else {
+    FLOTILLA_ASSIGN_OR_RETURN(identity, Format(disk, path, node, random));
+  }
+  if (identity.node != node) {
+    return absl::FailedPreconditionError("data directory " + path + " belongs to node " +
+                                         ToString(identity.node) + ", not to node " +
+                                         ToString(node));
+  }
+  return std::unique_ptr<DataDir>(new DataDir(disk, path, *std::move(lock), std::move(identity)));
+}
+
+absl::Status DataDir::SaveIdentity(Identity identity) {
+  FLOTILLA_CHECK_EQ(identity.node, identity_.node);
+  // Durable before anything can be promised: the log's own first file comes later, and a power cut
+  // in between must not look like a log that was lost.
+  FLOTILLA_RETURN_IF_ERROR(disk_.CreateDir(LogPath()));
+  FLOTILLA_RETURN_IF_ERROR(disk_.SyncDir(path_));
+  FLOTILLA_RETURN_IF_ERROR(ReplaceFileDurably(disk_, JoinPath(LogPath(), kLogMarkerFile), ""));
+  const std::string bytes = EncodeIdentity(identity);
+  FLOTILLA_RETURN_IF_ERROR(ReplaceFileDurably(disk_, JoinPath(path_, kIdentityCopyFile), bytes));
+  FLOTILLA_RETURN_IF_ERROR(ReplaceFileDurably(disk_, JoinPath(path_, kIdentityFile), bytes));
+  identity_ = std::move(identity);
+  return absl::OkStatus();
+}
+
+std::string DataDir::LogPath() const { return JoinPath(path_, "log"); }
+
+absl::Status DataDir::CheckLogIsThere() const {
+  if (identity_.cluster.is_none()) return absl::OkStatus();
+  FLOTILLA_ASSIGN_OR_RETURN(const bool there, disk_.Exists(JoinPath(LogPath(), kLogMarkerFile)));
+  return there ? absl::OkStatus() : LogIsGone(LogPath());
+}
+
+absl::Status DataDir::CheckEmptyLogIsNew() const {
+  FLOTILLA_ASSIGN_OR_RETURN(const bool in_use, disk_.Exists(JoinPath(LogPath(), kLogInUseFile)));
+  return in_use ? LogIsGone(LogPath()) : absl::OkStatus();
+}
+
+absl::Status DataDir::MarkLogInUse() const {
+  const std::string file = JoinPath(LogPath(), kLogInUseFile);
+  FLOTILLA_ASSIGN_OR_RETURN(const bool marked, disk_.Exists(file));
+  return marked ? absl::OkStatus() : ReplaceFileDurably(disk_, file, "");
+}
+
+std::string DataDir::ShardPath(ShardId shard) const {
+  return JoinPath(JoinPath(path_, kShardsDir), ToString(shard));
+}
+
+std::string DataDir::GenerationPath(ShardId shard, Generation generation) const {
+  return JoinPath(ShardPath(shard), ToString(generation));
+}
+
+absl::Status DataDir::RemoveUnnamedGenerations(
+    const std::vector<std::pair<ShardId, Generation>>& live) const {
+  const std::string shards = JoinPath(path_, kShardsDir);
+  FLOTILLA_ASSIGN_OR_RETURN(const bool exists, disk_.Exists(shards));
+  if (!exists) return absl::OkStatus();
+  FLOTILLA_ASSIGN_OR_RETURN(const std::vector<std::string> names, disk_.List(shards));
+  for (const std::string& shard : names) {
+    const std::string dir = JoinPath(shards, shard);
+    FLOTILLA_ASSIGN_OR_RETURN(const std::vector<std::string> generations, disk_.List(dir));
+    for (const std::string& generation : generations) {
+      if (IsLive(live, shard, generation)) continue;
+      FLOTILLA_RETURN_IF_ERROR(disk_.RemoveTree(JoinPath(dir, generation)));
+    }
+  }
+  return absl::OkStatus();
+}
+
+absl::Status DataDir::RemoveOtherGenerations(ShardId shard, Generation live) const {
+  const std::string dir = ShardPath(shard);
+  FLOTILLA_ASSIGN_OR_RETURN(const bool exists, disk_.Exists(dir));
+  if (!exists) return absl::OkStatus();
+  FLOTILLA_ASSIGN_OR_RETURN(const std::vector<std::string> names, disk_.List(dir));
+  for (const std::string& name : names) {
+    if (name == ToString(live)) continue;
+    FLOTILLA_RETURN_IF_ERROR(disk_.RemoveTree(JoinPath(dir, name)));
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace flotilla::node

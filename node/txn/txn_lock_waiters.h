@@ -1,0 +1,104 @@
+// The requests that wait at a shard's leader for the locks of transactions and snapshot reads.
+//
+// Only the log decides who has a lock; this queue decides when a request is tried. A plain read or
+// write comes here once it has met a lock, and goes on as soon as its keys are free. A BeginTxn or
+// PrepareTxn always passes through, and waits behind every earlier request for its keys. Otherwise
+// a busy key would starve those.
+//
+// A PrepareTxn holds locks in other shards meanwhile, so it overtakes the other requests for its
+// keys. Each PrepareTxn lets one more of them go first, so they still make progress.
+#ifndef FLOTILLA_NODE_TXN_TXN_LOCK_WAITERS_H_
+#define FLOTILLA_NODE_TXN_TXN_LOCK_WAITERS_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <list>
+#include <optional>
+#include <variant>
+#include <vector>
+
+#include "base/clock.h"
+#include "base/ids.h"
+#include "base/lifetime.h"
+#include "kv/commands/txn_operations.h"
+#include "kv/txn_state.h"
+#include "node/requests/pending_request.h"
+#include "node/txn/footprint.h"
+#include "node/txn/lock_ages.h"
+#include "node/txn/txn_context.h"
+
+namespace flotilla::node {
+
+class TxnLockWaiters {
+ public:
+  TxnLockWaiters(const TxnContext& context, const LockAges& ages)
+      : context_(context), ages_(ages) {}
+
+  void Park(PendingWrite write, kv::LockHolder holder);
+  void Park(PendingRead read, const kv::ReadResult& refusal);
+  // The second argument is the command of the write.
+  void AddBegin(PendingWrite write, const kv::TxnBody& body);
+  void AddPrepare(PendingWrite write, const kv::PrepareTxn& prepare);
+
+  // Call this when the locks, or their ages, may have changed.
+  void OnLocksChanged() { is_due_ = !waiters_.empty(); }
+  // Tries the requests that may go on. A turn calls it before it proposes.
+  void Continue();
+
+  void Expire(MonoTime now);
+  // No wait ends before this.
+  std::optional<MonoTime> EarliestDeadline() const { return earliest_; }
+  // Leaves out the requests that are in the log, whose own answers follow.
+  void Fail(const Error& error);
+
+  size_t size() const { return waiters_.size(); }
+
+ private:
+  enum class Kind : uint8_t { kPlain, kBegin, kPrepare };
+  struct Waiter {
+    Kind kind = Kind::kPlain;
+    std::variant<PendingWrite, PendingRead> request;
+    std::vector<UsedKeys> keys{};
+    MonoTime until{};
+    kv::LockHolder holder = kv::kNoLockHolder;  // that it has met last
+    // The state in which it did.
+    LogIndex met_at{};
+    uint64_t shard_version = 0;
+    // A write can also wait for keys that it does not name, such as those of a lease. After several
+    // refusals it waits until the shard has no locks, and all new ones wait behind it.
+    bool blocks_shard = false;
+    // It takes over from its reservation, for which the others are waiting.
+    bool has_reservation = false;
+    bool is_proposed = false;  // it keeps its place in case it meets a lock
+    bool was_passed = false;   // by a PrepareTxn
+    std::optional<MonoTime> waits_since{};
+    RequestBudget::Permit permit{};
+  };
+  using Place = std::list<Waiter>::iterator;
+
+  bool HasReservation(const kv::TxnBody& body) const;
+  void Insert(Waiter waiter, size_t bytes);
+  Place PlaceForPrepare(const Waiter& prepare);
+  void NoteWaiting(Waiter& waiter);
+  void NoteEndOfWait(Waiter& waiter);
+  kv::LockHolder FindHolder(Waiter& waiter) const;
+  void ContinuePlain();
+  // Returns the PrepareTxns that must not wait.
+  std::list<Waiter> ContinueTransactions();
+  void Propose(Place waiter);
+  void OnAnswer(Place waiter, WriteReply reply);
+  template <typename Predicate>
+  std::list<Waiter> TakeWaiting(Predicate matches);
+  static void Refuse(Waiter& waiter, const Error& error);
+
+  const TxnContext& context_;
+  const LockAges& ages_;
+  std::list<Waiter> waiters_;
+  bool is_due_ = false;
+  std::optional<MonoTime> earliest_;
+  Lifetime lifetime_;
+};
+
+}  // namespace flotilla::node
+
+#endif  // FLOTILLA_NODE_TXN_TXN_LOCK_WAITERS_H_

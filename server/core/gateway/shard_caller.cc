@@ -1,0 +1,213 @@
+#include "server/core/gateway/shard_caller.h"
+
+#include <algorithm>
+#include <array>
+#include <string>
+#include <utility>
+
+#include "node/api/errors.h"
+
+namespace flotilla::server {
+
+namespace {
+
+// A forwarded write or its answer may get lost without a sign, so each attempt has a time limit.
+// The limit grows with each attempt that reaches it, because commits may just be slow.
+constexpr std::array<Duration, 4> kAttemptLimits = {
+    std::chrono::seconds(1), std::chrono::seconds(2), std::chrono::seconds(8),
+    std::chrono::seconds(32)};
+
+size_t CommandsIn(const kv::Operation& operation) {
+  const auto* call = std::get_if<kv::redis::Call>(&operation);
+  if (const auto* begin = std::get_if<kv::BeginTxn>(&operation)) call = &begin->body.call;
+  return call == nullptr ? 1 : std::max<size_t>(1, call->commands.size());
+}
+
+size_t CommandsIn(const kv::ReadOperation& operation) {
+  const auto* read = std::get_if<kv::redis::ReadCall>(&operation);
+  return read == nullptr ? 1 : std::max<size_t>(1, read->call.commands.size());
+}
+
+}  // namespace
+
+void ShardCaller::Write(Caller caller, sharding::Slot slot, kv::Operation operation,
+                        node::WriteDone done) {
+  auto write = std::make_unique<WriteCall>();
+  write->slot = slot;
+  write->only_reads = kv::OnlyReads(operation);
+  write->command = kv::Command{.operation = std::move(operation)};
+  write->done = std::move(done);
+  write->attempts = BeginAttempts(std::move(caller));
+  JoinSession(std::move(write));
+}
+
+void ShardCaller::Read(Caller caller, kv::ReadRequest read, node::ReadLevel level,
+                       node::ReadDone done) {
+  Send(std::make_unique<ReadCall>(
+      ReadCall{std::move(read), level, std::move(done), BeginAttempts(std::move(caller))}));
+}
+
+ShardCaller::Attempts ShardCaller::BeginAttempts(Caller caller) const {
+  return {.policy = &caller.policy,
+          .deadline = std::min(caller.deadline, gateway_.clock().Now() + caller.policy.timeout),
+          .auth = caller.auth.shared_from_this(),
+          .joint = std::move(caller.joint),
+          .shared_by = caller.shared_by};
+}
+
+void ShardCaller::JoinSession(std::unique_ptr<WriteCall> write) {
+  // A session would store the values that were read.
+  if (write->only_reads) return Send(std::move(write));
+  const MonoTime now = gateway_.clock().Now();
+  ranges_.Refresh(now);
+  const ShardId shard = ranges_.Find(write->slot).shard;
+  if (shard.is_none()) return RetryOrFail(std::move(write), node::NoLeader());
+  const MonoTime deadline = write->attempts.deadline;
+  auto admitted = [this, write = std::move(write)](SessionPool::Ticket ticket,
+                                                   const node::Error& error) mutable {
+    if (!error.ok()) return RetryOrFail(std::move(write), error);
+    if (ticket.session == nullptr) return JoinSession(std::move(write));
+    write->ticket = std::move(ticket);
+    Send(std::move(write));
+  };
+  auto to_open = sessions_.Acquire(shard, now, std::move(admitted));
+  if (to_open != nullptr) Open(std::move(to_open), shard, deadline);
+}
+
+// The request may be slow or lost. So it stays under way until the deadline, while the waiting
+// writes give up after a second, and their retry sends another one.
+void ShardCaller::Open(std::shared_ptr<SessionPool::Session> session, ShardId shard,
+                       MonoTime deadline) {
+  const TimerId overdue =
+      gateway_.executor().PostAt(gateway_.clock().Now() + kAttemptLimits[0], [session] {
+        SessionPool::OnOpened(
+            session, {.error = node::DeadlineExceeded(node::Outcome::kNotApplied,
+                                                      "the shard is slow or has no majority")});
+      });
+  node::WriteRequest request{
+      .context = {.deadline = deadline},
+      .target = {.shard = shard},
+      .command = MakeBytes(kv::EncodeCommand({.operation = kv::OpenSession()}))};
+  Submit(kKindOf<kv::OpenSession>, {.request = std::move(request)},
+         Opening{std::move(session), overdue});
+}
+
+void ShardCaller::Send(std::unique_ptr<WriteCall> write) {
+  const Attempts& attempts = write->attempts;
+  const SharedBytes* const sent = std::get_if<SharedBytes>(&write->command);
+  absl::StatusOr<kv::Command> command = sent != nullptr
+                                            ? kv::DecodeCommand(View(*sent))
+                                            : std::get<kv::Command>(std::move(write->command));
+  if (!command.ok()) return RetryOrFail(std::move(write), node::InvalidRequest(command.status()));
+  if (write->ticket.session != nullptr) command->identity = SessionPool::IdentityOf(write->ticket);
+  if (attempts.policy->broken.no_sessions) command->identity.session.reset();
+  const MonoTime limit = gateway_.clock().Now() +
+                         kAttemptLimits[std::min(attempts.timed_out, kAttemptLimits.size() - 1)];
+  node::WriteRequest request{.context = {.deadline = std::min(attempts.deadline, limit)},
+                             .command = MakeBytes(kv::EncodeCommand(*command))};
+  write->command = request.command;
+  ClientOperation operation{.request = std::move(request),
+                            .weight = std::max(attempts.shared_by, CommandsIn(command->operation)),
+                            .joint = attempts.joint,
+                            .auth = attempts.auth.get()};
+  Submit(attempts.policy->write_kind, std::move(operation), std::move(write));
+}
+
+void ShardCaller::Send(std::unique_ptr<ReadCall> read) {
+  const Attempts& attempts = read->attempts;
+  if (attempts.policy->broken.stale_reads) read->level = node::ReadLevel::kStale;
+  node::ReadRequest request{
+      .context = {.deadline = attempts.deadline}, .level = read->level, .read = read->read};
+  ClientOperation operation{
+      .request = std::move(request),
+      .weight = std::max(attempts.shared_by, CommandsIn(read->read.operation)),
+      .joint = attempts.joint,
+      .auth = attempts.auth.get()};
+  Submit(attempts.policy->read_kind, std::move(operation), std::move(read));
+}
+
+// The operations of one turn of the executor reach the gateway together.
+void ShardCaller::Submit(OperationKind kind, ClientOperation operation, Sent sent) {
+  if (unsubmitted_.empty()) {
+    gateway_.executor().Post([self = shared_from_this()] {
+      self->gateway_.Submit(std::exchange(self->unsubmitted_, {}), self);
+    });
+  }
+  sent_.emplace(++last_id_, std::move(sent));
+  operation.answer = {.id = last_id_, .kind = kind, .received = gateway_.clock().Now()};
+  unsubmitted_.push_back(std::move(operation));
+}
+
+void ShardCaller::OnAnswer(ClientAnswer answer) {
+  account().Release(answer.bytes);
+  auto sent = sent_.extract(answer.context.id);
+  std::visit([&](auto& what) { OnReply(std::move(what), answer); }, sent.mapped());
+}
+
+void ShardCaller::OnReply(const Opening& opening, ClientAnswer& answer) {
+  gateway_.executor().Cancel(opening.overdue);
+  SessionPool::OnOpened(opening.session, std::get<node::WriteReply>(answer.reply));
+}
+
+void ShardCaller::OnReply(std::unique_ptr<WriteCall> write, ClientAnswer& answer) {
+  auto& reply = std::get<node::WriteReply>(answer.reply);
+  if (reply.error.ok()) {
+    SessionPool::Release(write->ticket);
+    return write->done(std::move(reply));
+  }
+  write->may_be_applied |= reply.error.outcome != node::Outcome::kNotApplied;
+  // No attempt in such a session can have reached the key (kv::ResultCode::kSessionOfParent).
+  if (reply.error.reason == node::Reason::kSessionOfParent) write->may_be_applied = false;
+  // A write in doubt keeps all later answers in its session. Once they fill it, the other writes
+  // need a new one.
+  const bool is_stuck = write->may_be_applied && node::IsSessionFull(reply.error);
+  if (is_stuck || reply.error.reason == node::Reason::kSessionUnknown)
+    sessions_.Discard(*write->ticket.session);
+  RetryOrFail(std::move(write), std::move(reply.error));
+}
+
+// Only a write that may have been applied keeps its session and sequence number.
+void ShardCaller::RetryOrFail(std::unique_ptr<WriteCall> write, node::Error error) {
+  const std::optional<MonoTime> next = NextAttempt(write->attempts, error, write->may_be_applied);
+  if (!write->may_be_applied || !next.has_value()) SessionPool::Release(write->ticket);
+  if (!next.has_value()) {
+    error.outcome = write->may_be_applied ? node::Outcome::kUnknown : node::Outcome::kNotApplied;
+    return gateway_.executor().Post(
+        [write = std::move(write), error = std::move(error)] { write->done({.error = error}); });
+  }
+  gateway_.executor().PostAt(*next,
+                             [self = shared_from_this(), write = std::move(write)]() mutable {
+                               if (write->may_be_applied) return self->Send(std::move(write));
+                               self->JoinSession(std::move(write));
+                             });
+}
+
+void ShardCaller::OnReply(std::unique_ptr<ReadCall> read, ClientAnswer& answer) {
+  auto& reply = std::get<node::ReadReply>(answer.reply);
+  const CallPolicy& policy = *read->attempts.policy;
+  if (reply.lag > policy.max_lag && !policy.broken.stale_reads) {
+    read->level = node::ReadLevel::kLinearizable;
+    return Send(std::move(read));
+  }
+  if (reply.error.ok()) return read->done(std::move(reply));
+  const std::optional<MonoTime> next =
+      NextAttempt(read->attempts, reply.error, /*may_be_applied=*/false);
+  if (!next.has_value()) return read->done(std::move(reply));
+  gateway_.executor().PostAt(*next, [self = shared_from_this(), read = std::move(read)]() mutable {
+    self->Send(std::move(read));
+  });
+}
+
+std::optional<MonoTime> ShardCaller::NextAttempt(Attempts& attempts, const node::Error& error,
+                                                 bool may_be_applied) {
+  node::RetryPolicy policy = attempts.policy->retry;
+  if (may_be_applied) policy.replaces_session = false;
+  if (!node::MayRetry(error, policy) || !attempts.auth->refusal().ok()) return std::nullopt;
+  if (error.reason == node::Reason::kDeadlineExceeded || node::IsNoVote(error))
+    ++attempts.timed_out;
+  const Duration backoff = std::chrono::milliseconds(2 << std::min(attempts.failed++, 6));
+  const MonoTime next = gateway_.clock().Now() + std::max(backoff, error.retry_after);
+  return next < attempts.deadline ? std::optional(next) : std::nullopt;
+}
+
+}  // namespace flotilla::server

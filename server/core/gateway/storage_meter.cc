@@ -1,0 +1,104 @@
+#include "server/core/gateway/storage_meter.h"
+
+#include <algorithm>
+#include <chrono>
+#include <cmath>
+#include <utility>
+
+#include "node/api/request.h"
+
+namespace flotilla::server {
+
+namespace {
+
+constexpr double kTimePerWalk = 50;
+
+double AsSeconds(Duration time) { return std::chrono::duration<double>(time).count(); }
+
+// Waiting for an election or for a distant node is no work.
+Duration WorkOfRead(const node::ReadReply& reply, MonoTime sent, MonoTime now) {
+  constexpr Duration kPerRemoteRead = std::chrono::milliseconds(1);
+  constexpr Duration kPerRemoteByte = std::chrono::nanoseconds(100);
+  if (!reply.error.ok()) return std::min(now - sent, kPerRemoteRead);
+  const Duration last_attempt = now - std::max(sent, reply.milestones.begun);
+  const bool is_full_page = reply.result.resume_key.has_value();
+  if (reply.milestones.forwarded_to.is_none() || is_full_page) return last_attempt;
+  return std::min<Duration>(last_attempt, kPerRemoteRead + reply.result.count * kPerRemoteByte);
+}
+
+}  // namespace
+
+// The users share the time in proportion to the square roots of their costs. That keeps the average
+// figure freshest, and one costly user hardly delays the cheap ones.
+void StorageMeter::BeginRound() {
+  std::map<std::string, Pace> before = std::exchange(paces_, {});
+  double shares = 0;
+  for (const auto& [user, account] : guard_.policy().accounts) {
+    if (account.limits.stored_bytes == 0) continue;
+    const Pace& pace = paces_[user] = before[user];
+    shares += std::sqrt(pace.cost);
+  }
+  const MonoTime now = guard_.clock().Now();
+  for (const auto& [user, pace] : paces_) {
+    const double pause = kTimePerWalk * std::sqrt(pace.cost) * shares;
+    if (AsSeconds(now - pace.measured) >= pause) due_.push_back(user);
+  }
+  BeginNextUser();
+}
+
+void StorageMeter::BeginNextUser() {
+  while (!due_.empty() && guard_.policy().Find(due_.back()) == nullptr) due_.pop_back();
+  if (due_.empty()) {
+    executor_.PostAt(guard_.clock().Now() + std::chrono::seconds(1), [this] { BeginRound(); });
+    return;
+  }
+  bytes_ = 0;
+  work_ = {};
+  ranges_ = guard_.policy().Find(due_.back())->KeysTo(node::Action::kWrite).ranges();
+  executor_.Post([this] { BeginNextRange(); });
+}
+
+void StorageMeter::EndUser() {
+  Pace& pace = paces_.at(due_.back());
+  const double walk = AsSeconds(work_);
+  pace = {
+      .measured = guard_.clock().Now(), .last_walk = walk, .cost = std::min(walk, pace.last_walk)};
+  due_.pop_back();
+  BeginNextUser();
+}
+
+void StorageMeter::BeginNextRange() {
+  if (ranges_.empty()) {
+    guard_.QuotaOf(due_.back()).SetStoredBytes(bytes_);
+    return EndUser();
+  }
+  const KeySet::Range range = std::move(ranges_.back());
+  ranges_.pop_back();
+  Walk({.from = range.from, .to = range.to, .count_only = true, .counts_bytes = true},
+       WalkPosition(1));
+}
+
+void StorageMeter::Read(kv::ScanPage page) {
+  const node::RequestContext context =
+      node::NodeRequestUntil(guard_.clock().Now() + std::chrono::seconds(10));
+  node_.Read({.context = context,
+              .level = node::ReadLevel::kStale,
+              .read = {.operation = std::move(page)}},
+             [this, sent = guard_.clock().Now()](node::ReadReply reply) {
+               work_ += WorkOfRead(reply, sent, guard_.clock().Now());
+               OnReply(std::move(reply));
+             });
+}
+
+void StorageMeter::OnPage(kv::ReadResult page) {
+  bytes_ += page.count;
+  Continue();
+}
+
+void StorageMeter::OnDone(const node::Error& error) {
+  // After an error the user keeps the last figure.
+  if (!error.ok()) return EndUser();
+  BeginNextRange();
+}
+
+}  // namespace flotilla::server

@@ -1,0 +1,165 @@
+#include "server/core/redis/exec.h"
+
+#include <algorithm>
+#include <iterator>
+#include <memory>
+#include <optional>
+#include <utility>
+
+#include "node/api/errors.h"
+#include "server/core/redis/node_commands.h"
+#include "server/core/redis/script_commands.h"
+#include "server/core/redis/slot_routing.h"
+
+namespace flotilla::server::redis {
+
+namespace {
+
+// The shard's words for a lost reply advise a retry, which would repeat a write.
+constexpr const char* kWriteReplyTooLarge =
+    "-UNKNOWN the write has run, but the replies exceed 10 MiB\r\n";
+
+bool StaysIn(const Call& call, sharding::Slot slot) {
+  const auto is_in = [slot](const std::string& key) { return sharding::SlotOf(key) == slot; };
+  return std::ranges::all_of(call.watched, is_in, &kv::redis::WatchedKey::key) &&
+         std::ranges::all_of(call.commands, [&](const Words& words) { return is_in(words[1]); });
+}
+
+kv::BeginTxn AsTxn(Call call) {
+  kv::TxnBody body;
+  for (auto& [key, version] : std::exchange(call.watched, {})) {
+    body.conditions.push_back(
+        {.kind = kv::Condition::Kind::kVersion, .key = std::move(key), .version = version});
+  }
+  body.call = std::move(call);
+  return {std::move(body)};
+}
+
+// Lives in a shared_ptr, which its request holds.
+class Execution : public std::enable_shared_from_this<Execution> {
+ public:
+  Execution(Client& client, ReplyTo done) : client_(client), done_(std::move(done)) {}
+
+  void Start(std::vector<Words> commands, std::vector<kv::redis::WatchedKey> watched) {
+    bool needs_job = false;
+    for (Words& words : commands) {
+      Lookup found = LookUp(words);
+      if (found.on_keys != nullptr && found.on_keys->LacksValue(words))
+        found = {.error = WrongArity(words[0])};
+      needs_job |= found.on_keys != nullptr && NeedsJob(*found.on_keys, words);
+      has_script_ |= found.on_node != nullptr && IsScriptStep(*found.on_node);
+      queued_.push_back({std::move(found), std::move(words)});
+    }
+    needs_job || has_script_ ? RunAsJob(std::move(watched)) : RunInShards(std::move(watched));
+  }
+
+ private:
+  struct Queued {
+    Lookup found;
+    Words words;
+    size_t replies = 0;  // that the shards or the job give it
+    std::vector<Part> parts{};
+  };
+
+  void RunInShards(std::vector<kv::redis::WatchedKey> watched) {
+    Call call{.watched = std::move(watched), .is_transaction = true, .resp3 = client_.resp3};
+    for (Queued& one : queued_) {
+      if (one.found.on_keys == nullptr) continue;
+      one.parts = Divide(*one.found.on_keys, std::move(one.words));
+      one.replies = one.parts.size();
+      for (Part& part : one.parts) call.commands.push_back(std::move(part.words));
+    }
+    if (call.FirstKey() == nullptr) return Conclude({});
+    spans_slots_ = !StaysIn(call, sharding::SlotOf(*call.FirstKey()));
+    kv::Command command;
+    if (spans_slots_) {
+      command.operation = AsTxn(std::move(call));
+    } else {
+      command.operation = std::move(call);
+    }
+    const absl::Status valid = kv::Validate(command, *client_.service.options.limits);
+    if (!valid.ok()) return Fail(node::InvalidRequest(valid));
+    const sharding::Slot slot = kv::SlotOf(command).value();
+    client_.service.shards->Write(
+        client_.AsCaller(), slot, std::move(command.operation),
+        [self = shared_from_this()](node::WriteReply reply) { self->OnWritten(std::move(reply)); });
+  }
+
+  void OnWritten(node::WriteReply reply) {
+    if (!reply.error.ok()) return Fail(reply.error);
+    if (reply.result.code != kv::ResultCode::kOk)
+      return done_(Error("EXECABORT Transaction discarded because it handles too much data."));
+    if (!reply.result.conditions_held) return done_(ExecAborted(client_));
+    std::vector<Reply> replies;
+    for (kv::CommandResult& one : reply.result.nested) replies.push_back(*std::move(one.value));
+    Conclude(std::move(replies));
+  }
+
+  void RunAsJob(std::vector<kv::redis::WatchedKey> watched) {
+    std::vector<scripts::Step> steps;
+    for (Queued& one : queued_) {
+      scripts::Step step;
+      if (one.found.on_keys != nullptr) {
+        step.words = std::move(one.words);
+      } else if (one.found.on_node == nullptr || !IsScriptStep(*one.found.on_node)) {
+        continue;
+      } else if (std::optional<Reply> error = MakeScriptStep(client_, one.words, step)) {
+        one.found = {.error = *std::move(error)};
+        continue;
+      }
+      steps.push_back(std::move(step));
+      one.replies = 1;
+    }
+    spans_slots_ = !has_script_;
+    RunJob(client_, std::move(steps), std::move(watched),
+           [self = shared_from_this()](scripts::JobResult result) {
+             if (!result.error.ok()) return self->Fail(result.error);
+             if (!result.has_run) return self->done_(ExecAborted(self->client_));
+             self->Conclude(std::move(result.replies));
+           });
+  }
+
+  void Fail(const node::Error& error) {
+    done_(spans_slots_ ? ErrorAcrossSlots(error) : ToReply(error));
+  }
+
+  // The commands that concern no keys run now.
+  void Conclude(std::vector<Reply> replies) {
+    Reply all = ArrayHead(queued_.size());
+    auto next = std::make_move_iterator(replies.begin());
+    for (const Queued& one : queued_) {
+      if (const kv::redis::Command* const command = one.found.on_keys) {
+        const Reply own = Merge(*command, one.parts, std::vector<Reply>(next, next + one.replies));
+        const bool is_lost = own == kv::redis::kReplyTooLarge && command->Has(kv::redis::kWrites);
+        all.append(is_lost ? kWriteReplyTooLarge : std::string_view(own));
+      } else if (one.replies > 0) {
+        all += *next;
+      } else if (one.found.on_node == nullptr) {
+        all += one.found.error;
+      } else {
+        const bool has_room = all.size() <= kv::redis::kReplyBytesMax;
+        all += has_room ? one.found.on_node->answer(client_, one.words) : kv::redis::kReplyTooLarge;
+      }
+      next += one.replies;
+    }
+    done_(std::move(all));
+  }
+
+  Client& client_;
+  ReplyTo done_;
+  std::vector<Queued> queued_;
+  bool has_script_ = false;
+  bool spans_slots_ = false;  // only this makes it need cluster version 3
+};
+
+}  // namespace
+
+Reply ExecAborted(const Client& client) { return client.resp3 ? Null(true) : "*-1\r\n"; }
+
+void RunQueued(Client& client, std::vector<Words> commands,
+               std::vector<kv::redis::WatchedKey> watched, ReplyTo done) {
+  std::make_shared<Execution>(client, std::move(done))
+      ->Start(std::move(commands), std::move(watched));
+}
+
+}  // namespace flotilla::server::redis

@@ -1,0 +1,114 @@
+#include "server/core/redis/node_commands.h"
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
+#include "node/api/errors.h"
+
+namespace flotilla::server::redis {
+
+namespace {
+
+constexpr size_t kQuotedBytesMax = 128;
+
+Reply UnknownCommand(const Words& words) {
+  std::string arguments;
+  for (size_t i = 1; i < words.size() && arguments.size() < kQuotedBytesMax; ++i) {
+    absl::StrAppend(&arguments, "'", words[i].substr(0, kQuotedBytesMax - arguments.size()), "' ");
+  }
+  return Error(absl::StrCat("ERR unknown command '", words[0].substr(0, kQuotedBytesMax),
+                            "', with args beginning with: ", arguments));
+}
+
+Lookup LookUpOnNode(const std::string& name, const Words& words) {
+  const std::string prefix = name + '|';
+  const NodeCommand* found = nullptr;
+  bool has_subcommands = false;
+  for (const std::span<const NodeCommand> table : AllNodeCommands()) {
+    for (const NodeCommand& command : table) {
+      if (command.name == name && name.find('|') == std::string::npos && found == nullptr)
+        found = &command;
+      if (!command.name.starts_with(prefix)) continue;
+      has_subcommands = true;
+      if (words.size() > 1 && Is(words[1], command.name.substr(prefix.size()))) found = &command;
+    }
+  }
+  if (has_subcommands && words.size() > 1 && (found == nullptr || found->name == name)) {
+    return {.error =
+                Error(absl::StrCat("ERR unknown subcommand '", words[1].substr(0, kQuotedBytesMax),
+                                   "'. Try ", absl::AsciiStrToUpper(name), " HELP."))};
+  }
+  if (found == nullptr)
+    return {.error = has_subcommands ? WrongArity(name) : UnknownCommand(words)};
+  if (!kv::redis::FitsArity(found->arity, words.size())) return {.error = WrongArity(found->name)};
+  return {.on_node = found};
+}
+
+}  // namespace
+
+std::array<std::span<const NodeCommand>, 7> AllNodeCommands() {
+  return {ConnectionCommands(), TransactionCommands(), ScriptCommands(), KeyspaceCommands(),
+          ServerCommands(),     ClusterCommands(),     ListingCommands()};
+}
+
+Lookup LookUp(Words& words) {
+  std::string name = absl::AsciiStrToLower(words[0]);
+  Lookup found{.on_keys = kv::redis::FindCommand(name)};
+  if (found.on_keys == nullptr) {
+    found = LookUpOnNode(name, words);
+  } else if (!found.on_keys->Takes(words.size())) {
+    found = {.error = WrongArity(name)};
+  }
+  if (found.error.empty()) words[0] = std::move(name);
+  return found;
+}
+
+Reply WithinBudget(const Client& client, Reply reply, bool writes) {
+  if (reply.size() <= kSmallReplyBytes || client.service.gateway.budget().free() > 0) return reply;
+  node::Error error = node::Overloaded("too many bytes of answers wait to be read");
+  error.outcome = writes ? node::Outcome::kUnknown : node::Outcome::kNotApplied;
+  return ToReply(error);
+}
+
+Reply Ok(Client& /*client*/, const Words& /*words*/) { return kOk; }
+
+Reply TimeReply(WallTime now) {
+  const int64_t micros = now.time_since_epoch() / std::chrono::microseconds(1);
+  return ArrayHead(2) + Bulk(std::to_string(micros / 1'000'000)) +
+         Bulk(std::to_string(micros % 1'000'000));
+}
+
+Reply Verbatim(const Client& client, std::string_view text) {
+  if (!client.resp3) return Bulk(text);
+  Reply reply = Bulk(std::string("txt:").append(text));
+  reply[0] = '=';
+  return reply;
+}
+
+Reply ToReply(const node::Error& error) {
+  if (error.outcome != node::Outcome::kNotApplied)
+    return Error("UNKNOWN the write may have taken effect: " + error.message);
+  switch (error.reason) {
+    case node::Reason::kInvalidRequest:
+      return Error("ERR " + error.message);
+    case node::Reason::kPermissionDenied:
+      return Error("NOPERM " + error.message);
+    case node::Reason::kUnauthenticated:
+      return Error("NOAUTH Authentication required.");
+    case node::Reason::kRateLimited:
+      return Error(
+          "RATELIMIT " + error.message + "; retry after " +
+          std::to_string(std::chrono::ceil<std::chrono::milliseconds>(error.retry_after).count()) +
+          " ms");
+    case node::Reason::kQuotaExceeded:
+      return Error("QUOTA " + error.message);
+    case node::Reason::kDiskFull:
+      return Error("OOM " + error.message);
+    case node::Reason::kOverloaded:
+    case node::Reason::kTxnConflict:
+      return Error("TRYAGAIN " + error.message);
+    default:
+      return Error("CLUSTERDOWN " + error.message);
+  }
+}
+
+}  // namespace flotilla::server::redis

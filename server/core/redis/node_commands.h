@@ -1,0 +1,61 @@
+// The commands that a node carries out itself. Those on single keys are in kv/redis/.
+#ifndef FLOTILLA_SERVER_CORE_REDIS_NODE_COMMANDS_H_
+#define FLOTILLA_SERVER_CORE_REDIS_NODE_COMMANDS_H_
+
+#include <array>
+#include <span>
+#include <string_view>
+
+#include "server/core/redis/service.h"
+
+namespace flotilla::server::redis {
+
+// Clients choose their commands by this version.
+inline constexpr const char* kRedisVersion = "7.0.15";
+
+// Replacing or dropping a reply of this size would save next to nothing.
+inline constexpr size_t kSmallReplyBytes = 1 << 10;
+
+// It has at least one of the two functions. With both, `answer` serves inside MULTI.
+struct NodeCommand {
+  std::string_view name;  // "client|id" for a subcommand
+  int arity;
+  Reply (*answer)(Client& client, const Words& words) = nullptr;
+  void (*begin)(Client& client, const Words& words, ReplyTo done) = nullptr;
+};
+
+std::span<const NodeCommand> ConnectionCommands();
+std::span<const NodeCommand> TransactionCommands();
+std::span<const NodeCommand> ScriptCommands();
+std::span<const NodeCommand> KeyspaceCommands();
+std::span<const NodeCommand> ServerCommands();
+std::span<const NodeCommand> ClusterCommands();
+std::span<const NodeCommand> ListingCommands();
+std::array<std::span<const NodeCommand>, 7> AllNodeCommands();
+
+// Exactly one of the three is set.
+struct Lookup {
+  const kv::redis::Command* on_keys = nullptr;
+  const NodeCommand* on_node = nullptr;
+  Reply error;
+};
+// Checks the arity too, and leaves a known name in lower case.
+Lookup LookUp(Words& words);
+
+// Answers a command that comes between MULTI and EXEC.
+Reply Enqueue(Client& client, const Lookup& found, Words words);
+
+// Clients repeat a command after CLUSTERDOWN and TRYAGAIN, so only one without effect gets those.
+Reply ToReply(const node::Error& error);
+// Returns the reply, or an error in place of a large one while the budget for answers is used up.
+// The gateway checks only reads, and only one at a time.
+Reply WithinBudget(const Client& client, Reply reply, bool writes);
+
+Reply Ok(Client& client, const Words& words);
+Reply TimeReply(WallTime now);
+// Text for people, which RESP3 marks as such.
+Reply Verbatim(const Client& client, std::string_view text);
+
+}  // namespace flotilla::server::redis
+
+#endif  // FLOTILLA_SERVER_CORE_REDIS_NODE_COMMANDS_H_

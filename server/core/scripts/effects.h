@@ -1,0 +1,49 @@
+// Runs commands on copies of keys, and records the commands that have the same effect in the
+// shards. Each of those stays within one slot, and depends only on the keys' versions and the given
+// time.
+#ifndef FLOTILLA_SERVER_CORE_SCRIPTS_EFFECTS_H_
+#define FLOTILLA_SERVER_CORE_SCRIPTS_EFFECTS_H_
+
+#include <cstddef>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "kv/redis/commands.h"
+#include "kv/redis/key_copies.h"
+#include "server/core/codec/shared_limits.h"
+
+namespace flotilla::server::scripts {
+
+class Effects {
+ public:
+  Effects(kv::redis::KeyCopies& copies, const SharedLimits& limits)
+      : copies_(copies), limits_(limits) {}
+
+  // Precondition: command.Takes(words.size()), and all its keys were copied.
+  kv::redis::Reply Run(const kv::redis::Command& command, kv::redis::Words words, bool resp3);
+
+  // Whether a reply or an effect may depend on the remaining TTL of a key.
+  bool has_read_ttl() const { return has_read_ttl_; }
+  size_t size() const { return commands_.size(); }
+  // The memory of the recorded commands.
+  size_t bytes() const { return bytes_; }
+  std::vector<kv::redis::Words> TakeFirst(size_t count) && {
+    commands_.resize(count);
+    return std::move(commands_);
+  }
+
+ private:
+  void Record(kv::redis::Words words);
+  void RecordRename(const std::string& from, const std::string& to);
+
+  kv::redis::KeyCopies& copies_;
+  const SharedLimits& limits_;
+  std::vector<kv::redis::Words> commands_;
+  size_t bytes_ = 0;
+  bool has_read_ttl_ = false;
+};
+
+}  // namespace flotilla::server::scripts
+
+#endif  // FLOTILLA_SERVER_CORE_SCRIPTS_EFFECTS_H_

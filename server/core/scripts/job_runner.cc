@@ -1,0 +1,138 @@
+#include "server/core/scripts/job_runner.h"
+
+#include <algorithm>
+#include <cstddef>
+
+#include "base/limit.h"
+#include "kv/commands/validator.h"
+#include "kv/redis/commands.h"
+#include "node/api/errors.h"
+
+namespace flotilla::server::scripts {
+
+namespace {
+
+FLOTILLA_LIMIT(size_t, kKeysPerBatch, 1024, 1);
+// A key that had a conflict is likely to stay busy.
+FLOTILLA_LIMIT(int, kBatchesToReserve, 16, 1);
+
+template <typename T>
+void SortUnique(std::vector<T>& items) {
+  std::ranges::sort(items);
+  items.erase(std::ranges::unique(items).begin(), items.end());
+}
+
+std::vector<std::string> KeysOfJob(const Job& job, const kv::Limits& limits) {
+  std::vector<std::string> keys;
+  for (const kv::redis::WatchedKey& watched : job.watched) keys.push_back(watched.key);
+  for (const Step& step : job.steps) {
+    if (step.kind == Step::Kind::kCommand) {
+      kv::redis::FindCommand(step.words[0])->ListKeys(step.words, [&keys](const kv::KeyUse& use) {
+        keys.push_back(use.key);
+      });
+    }
+    // A script may declare an invalid key, as long as no command uses it.
+    for (const std::string& key : step.keys()) {
+      if (!key.empty() && key.size() <= limits.max_key_bytes) keys.push_back(key);
+    }
+  }
+  SortUnique(keys);
+  return keys;
+}
+
+// A job may have waited for long, and its batch travels with the login of another connection.
+node::Error RefuseToStart(const Job& job, MonoTime now, const kv::Limits& limits) {
+  kv::Validator check(limits);
+  check.Limit("an atomic command, in keys,", job.keys.size(), kv::MaxTxnOperations(limits));
+  if (!check.ok()) return node::InvalidRequest(check.Finish());
+  if (now >= job.deadline)
+    return node::Overloaded(
+        "other scripts or writers have kept the command waiting until its timeout");
+  return job.auth->Check() ? job.auth->refusal() : node::Unauthenticated("log in again");
+}
+
+}  // namespace
+
+JobRunner::JobRunner(ShardCaller& shards, const CallPolicy& policy, const Options& options)
+    : limits_(options.limits),
+      random_(options.seed),
+      evaluator_(options.limits, options.keyless, options.script_limits),
+      script_thread_(options.sequences, shards.gateway().executor(), shards.gateway().clock()),
+      context_{shards, policy, evaluator_, script_thread_, random_, guesser_} {}
+
+void JobRunner::Run(std::unique_ptr<Job> job) {
+  job->limits = &*limits_;
+  job->keys = KeysOfJob(*job, *job->limits);
+  std::vector<sharding::Slot> slots;
+  for (const std::string& key : job->keys) slots.push_back(sharding::SlotOf(key));
+  SortUnique(slots);
+  job->deadline = context_.shards.gateway().clock().Now() + context_.policy.timeout;
+  job->seed = random_.Next();
+  // A commit across shards shows a watch only the last write of each key.
+  job->runs_alone = slots.size() > 1;
+  const auto [place, is_new] = queues_.try_emplace({std::move(slots), job->auth->user()});
+  place->second.waiting.push_back(std::move(job));
+  if (!is_new) return;
+  // The jobs that arrive in this turn join the batch.
+  context_.shards.gateway().executor().Post(
+      lifetime_.Guard([this, queue = place] { StartBatch(queue); }));
+}
+
+// Answering a job may add its connection's next one to any queue, here and in OnBatchDone.
+void JobRunner::StartBatch(Queues::iterator place) {
+  Queue& queue = place->second;
+  const MonoTime now = context_.shards.gateway().clock().Now();
+  for (size_t keys = 0; !queue.waiting.empty();) {
+    const Job& next = *queue.waiting.front();
+    keys += std::max<size_t>(next.keys.size(), 1);
+    if (!queue.running.empty() &&
+        (keys > kKeysPerBatch || next.runs_alone || queue.running.front()->runs_alone))
+      break;
+    std::unique_ptr<Job> job = std::move(queue.waiting.front());
+    queue.waiting.pop_front();
+    if (node::Error refusal = RefuseToStart(*job, now, *limits_); !refusal.ok()) {
+      job->done({std::move(refusal)});
+    } else {
+      queue.running.push_back(std::move(job));
+    }
+  }
+  if (queue.running.empty()) {
+    queues_.erase(place);
+    return;
+  }
+  const bool reserves = queue.batches_to_reserve > 0;
+  if (reserves) --queue.batches_to_reserve;
+  queue.batch.emplace(context_, queue.running,
+                      [this, place](BatchResult batch) { OnBatchDone(place, std::move(batch)); });
+  queue.batch->Start(reserves);
+}
+
+void JobRunner::OnBatchDone(Queues::iterator place, BatchResult batch) {
+  Queue& queue = place->second;
+  queue.batch.reset();
+  Jobs jobs = std::exchange(queue.running, {});
+  if (batch.had_conflict) queue.batches_to_reserve = kBatchesToReserve;
+  if (jobs.size() > 1 && DependsOnCommands(batch.error)) {
+    for (const auto& job : jobs) job->runs_alone = true;
+  } else if (!batch.error.ok()) {
+    batch.results.assign(batch.failed_jobs, {batch.error});
+  }
+  for (; jobs.size() > batch.results.size(); jobs.pop_back()) {
+    queue.waiting.push_front(std::move(jobs.back()));
+  }
+  for (size_t i = 0; i < jobs.size(); ++i) jobs[i]->done(std::move(batch.results[i]));
+  StartBatch(place);
+}
+
+bool JobRunner::Kill(absl::FunctionRef<bool(const std::string& user)> may_kill) {
+  for (const auto& [name, queue] : queues_) {
+    for (const auto& job : queue.running) {
+      if (!job->is_running || !may_kill(name.second)) continue;
+      job->is_killed = true;
+      return true;
+    }
+  }
+  return false;
+}
+
+}  // namespace flotilla::server::scripts

@@ -1,0 +1,32 @@
+// Describes this node for the consoles: for its own, and through the peer port for the others'.
+#ifndef FLOTILLA_SERVER_NETWORK_CONSOLE_REPORTER_H_
+#define FLOTILLA_SERVER_NETWORK_CONSOLE_REPORTER_H_
+
+#include <memory>
+#include <string>
+
+#include "server/core/gateway/gateway.h"
+#include "server/core/grpc/cluster_service.h"
+
+namespace flotilla::console::v1 {
+class NodeReport;
+}  // namespace flotilla::console::v1
+
+namespace flotilla::server {
+
+// Lives on the node's executor.
+class Reporter : public RpcService {
+ public:
+  // All references outlive the reporter.
+  static std::unique_ptr<Reporter> Create(node::Node& node, StatusService& status, Gateway& gateway,
+                                          const CredentialsFactory& credentials,
+                                          std::string http_address);
+
+  virtual void Describe(console::v1::NodeReport& report) = 0;
+  // Adds the newest slow requests, and nothing else.
+  virtual void ListSlowRequests(size_t most, console::v1::NodeReport& report) const = 0;
+};
+
+}  // namespace flotilla::server
+
+#endif  // FLOTILLA_SERVER_NETWORK_CONSOLE_REPORTER_H_

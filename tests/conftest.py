@@ -1,0 +1,5 @@
+"""Applies to all Python tests."""
+
+from chaos.clusters import environment
+
+environment.isolate()

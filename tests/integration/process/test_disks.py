@@ -1,0 +1,228 @@
+"""Disks that are full or cannot be read."""
+
+import os
+import pathlib
+import shutil
+import stat
+import subprocess
+from collections.abc import Callable, Iterator
+
+import grpc
+import pytest
+
+from chaos.clusters.grpc_cluster import GrpcCluster, retry
+from chaos.clusters.live_files import inspect_files
+from chaos.clusters.node import Node
+from chaos.clusters.processes import wait_until
+from chaos.clusters.python_api import api, error_of
+import web
+from resp import Wire, add_redis_ports
+from shell import Shell
+from process.test_start import DATA_FOLDER, as_root, small_disk
+
+VALUE = b"v" * 500_000
+
+
+def key(i: int) -> bytes:
+    return b"key%04d" % i
+
+
+def put(node: Node, i: int, value: bytes = VALUE) -> None:
+    node.kv.Put(api.kv.PutRequest(key=key(i), value=value), timeout=10)
+
+
+def get(node: Node, i: int) -> bytes:
+    return retry(lambda: node.kv.Get(api.kv.GetRequest(key=key(i)), timeout=10)).row.value
+
+
+def take_all_space(path: pathlib.Path) -> None:
+    """As another process would: to the last byte."""
+    with path.open("ab", buffering=0) as file:
+        for size in (1 << 20, 1 << 12, 1):
+            try:
+                while file.write(b"\0" * size) == size:
+                    pass
+            except OSError:
+                pass
+
+
+def is_refused(node: Node) -> bool:
+    try:
+        put(node, 1000, b"v")
+    except grpc.RpcError as error:
+        return error_of(error).reason == api.error.REASON_DISK_FULL
+    return False
+
+
+@as_root
+def test_a_disk_that_is_full_at_a_restart_is_left_by_deletes(
+        make_cluster: Callable[..., GrpcCluster], tmp_path: pathlib.Path) -> None:
+    with small_disk(tmp_path / "disk", 300) as disk:
+        node = make_cluster(1, ["--min-free-space=32MiB"], disk).nodes[0]
+        node.log = tmp_path / "node.log"  # what it says is not to fall victim to the disk
+        node.start()
+        wait_until(node.is_ready, "it is ready")
+        for i in range(200):
+            put(node, i)
+        wait_until(lambda: (node.data / "RESERVE").stat().st_size == 16 << 20, "it has a reserve")
+        for _ in range(3):
+            node.kill()
+            take_all_space(disk / "ballast")
+            assert os.statvfs(disk).f_bavail == 0
+            node.start()
+            for i in range(0, 200, 20):
+                assert get(node, i) == VALUE
+        # What it can spare by itself, of its log above all, others take as well.
+        wait_until(lambda: take_all_space(disk / "ballast") or is_refused(node), "it is full")
+        for i in range(190):
+            retry(lambda i=i: node.kv.Delete(api.kv.DeleteRequest(key=key(i)), timeout=10))
+        retry(lambda: put(node, 1000), seconds=120)
+        node.kill()
+        node.start()
+        for i in (190, 199, 1000):
+            assert get(node, i) == VALUE
+        node.kill()
+
+
+@pytest.fixture(name="full_cluster")
+def _full_cluster(make_cluster: Callable[..., GrpcCluster],
+                  tmp_path: pathlib.Path) -> Iterator[tuple[Node, Wire]]:
+    """Three nodes with users, some keys and a hash, on a disk without a free byte."""
+    with small_disk(tmp_path / "disk", 200) as disk:
+        cluster = make_cluster(3, ["--min-free-space=64MiB", "--http.keys"], disk)
+        port = add_redis_ports(cluster)[0]
+        for node in cluster.nodes:
+            node.log = tmp_path / f"node{node.number}.log"
+        cluster.start()
+        assert Wire(port)("mset", *(f"{{t}}{i // 2}" for i in range(20))) == b"+OK\r\n"
+        assert Wire(port)("hset", "{t}hash", "f", "v") == b":1\r\n"
+        assert Wire(port)("mset", "a", 1, "b", 1, "c", 1) == b"+OK\r\n"
+        web.add_users(cluster.nodes[0])
+        wait_until(lambda: all((node.data / "RESERVE").stat().st_size == 32 << 20
+                               for node in cluster.nodes), "they have their reserves")
+        take_all_space(disk / "ballast")
+        wait_until(lambda: all(node.has_logged("disk_low") for node in cluster.nodes), "it is full")
+        wire = Wire(port)
+        assert wire("auth", "root", web.ROOT_PASSWORD) == b"+OK\r\n"
+        yield cluster.nodes[0], wire
+        cluster.stop()
+
+
+@as_root
+def test_what_needs_no_room_works_on_full_disks(full_cluster: tuple[Node, Wire]) -> None:
+    node, wire = full_cluster
+    replies = wire.pipeline([["del", "{t}0"], ["set", "{t}1", "x"], ["get", "{t}1"],
+                             ["unlink", "{t}1"], ["incr", "{t}2"], ["getdel", "{t}2"],
+                             ["hdel", "{t}hash", "f"], ["expire", "{t}3", 500],
+                             ["expire", "{t}3", 900], ["exists", "{t}0", "{t}1", "{t}2", "{t}3"]])
+    assert [reply[:4] for reply in replies] == [
+        b":1\r\n", b"-OOM", b"$4\r\n", b":1\r\n", b"-OOM", b"$4\r\n", b":1\r\n", b":1\r\n",
+        b"-OOM", b":1\r\n"]
+    transaction: list[list[object]] = [["multi"], ["del", "{t}4"], ["expire", "{t}3", 99], ["exec"]]
+    assert wire.pipeline(transaction)[-1] == b"*2\r\n:1\r\n:1\r\n"
+    script: list[object] = ["eval", "return redis.call(unpack(ARGV))", 2, "a", "b"]
+    assert wire(*script, "mset", "a", 22, "b", 22).startswith(b"-OOM")
+    assert wire.transaction(["del", "a"], ["set", "b", 22]).startswith(b"-OOM")
+    assert wire.pipeline([[*script, "strlen", "b"], [*script, "del", "a"]]) == [b":1\r\n"] * 2
+    assert wire.transaction(["del", "b"], ["del", "c"]) == b"*2\r\n:1\r\n:1\r\n"
+    root = web.basic("root", web.ROOT_PASSWORD)
+    assert web.call(node, "DELETE", web.path_of(b"{t}5"), None, root).status == 200
+    web.as_root(node, "txn", '{"then":[{"delete":"{t}6"},{"delete":"{t}7"}]}')
+    web.as_root(node, "del", "--prefix", "{t}8")
+    assert wire.pipeline([["dbsize"], ["flushall"], ["dbsize"]]) == [
+        b":2\r\n", b"+OK\r\n", b":0\r\n"]
+    for change in ("limit ada --stored 1MiB", "revoke ada shop", "remove ada"):
+        web.as_root(node, "user", *change.split())
+
+
+@pytest.fixture(scope="module")
+def unreadable(tmp_path_factory: pytest.TempPathFactory) -> pathlib.Path:
+    """A library that makes a part of a file unreadable for the process it is loaded into."""
+    library = tmp_path_factory.mktemp("preloaded") / "unreadable.so"
+    source = pathlib.Path(__file__).with_name("unreadable.c")
+    subprocess.run(["cc", "-shared", "-fPIC", "-o", library, source, "-ldl"], check=True)
+    return library
+
+
+def restart_without(node: Node, library: pathlib.Path, region: str) -> None:
+    node.kill()
+    node.start(env={**os.environ, "LD_PRELOAD": str(library), "UNREADABLE": region})
+
+
+@pytest.mark.parametrize("block", [0, 1, 2, 5, 9])
+def test_an_unreadable_sector_of_the_log_stops_no_node(
+        make_cluster: Callable[..., GrpcCluster], unreadable: pathlib.Path, block: int) -> None:
+    cluster = make_cluster().start()
+    for i in range(50):
+        retry(lambda i=i: put(cluster.nodes[0], i, b"v"))
+    node = cluster.followers()[0]
+    restart_without(node, unreadable, f"segment-0000000000000001:{4096 * block + 100}:1")
+    wait_until(lambda: node.is_ready() or not node.running, "it is whole again")
+    assert node.running
+    assert node.has_logged("log_unreadable")
+    for i in range(50):
+        assert get(node, i) == b"v"
+
+
+def test_a_node_knows_itself_though_one_identity_is_unreadable(
+        make_cluster: Callable[..., GrpcCluster], unreadable: pathlib.Path) -> None:
+    node = make_cluster(1).start().nodes[0]
+    put(node, 1)
+    restart_without(node, unreadable, "/IDENTITY:0:1")
+    # Both: the name of the copy contains the other one.
+    assert node.process.wait(timeout=30) == DATA_FOLDER
+    node.start()
+    wait_until(node.is_ready, "it is ready")
+    shutil.copy(node.data / "IDENTITY", node.data / "IDENTITY.copy")
+    (node.data / "IDENTITY").write_bytes(b"rot")
+    node.kill()
+    node.start()
+    assert get(node, 1) == VALUE
+
+
+def test_a_replica_whose_tables_are_removed_is_repaired_once_a_backup_meets_the_loss(
+        program: pathlib.Path, make_cluster: Callable[..., GrpcCluster],
+        tmp_path: pathlib.Path) -> None:
+    cluster = make_cluster(3, ["--engine.memtable=64KiB"]).start()
+    node = cluster.nodes[0]
+    shell = Shell(program, node, tmp_path)
+    for i in range(16):
+        retry(lambda i=i: put(node, i, b"v" * 100_000))
+    shell.run("flotilla backup create first")
+    # A backup asks each shard's leader first.
+    victim = max(cluster.nodes, key=lambda n: sum(
+        replica.role == api.cluster.REPLICA_ROLE_LEADER for replica in n.status().replicas))
+    inspect_files(victim.data, "shards/*/[0-9]*/*.ldb", pathlib.Path.unlink)
+    shell.run("flotilla backup create second && flotilla backup verify second")
+    assert victim.has_logged("replica_failed")
+    wait_until(lambda: victim.has_logged("snapshot_installed"), "a peer has repaired it")
+    other = next(n for n in cluster.nodes if n is not victim)
+    for i in range(16):
+        assert get(other, i) == b"v" * 100_000
+
+
+def modes_below(path: pathlib.Path) -> set[int]:
+    found = [path.stat(), *inspect_files(path, "**", pathlib.Path.stat).values()]
+    return {stat.S_IMODE(one.st_mode) for one in found}
+
+
+def test_data_backups_and_bundles_are_private_and_exports_follow_the_umask(
+        program: pathlib.Path, make_cluster: Callable[..., GrpcCluster],
+        tmp_path: pathlib.Path) -> None:
+    cluster = make_cluster()
+    new, open_to_all, of_a_group = cluster.nodes
+    for node, mode in ((open_to_all, 0o755), (of_a_group, 0o750)):
+        node.data.mkdir(parents=True)
+        node.data.chmod(mode)
+    for node in cluster.nodes:
+        node.start(umask=0o022)
+    cluster.wait_until_ready()
+    Shell(program, new, tmp_path).run(
+        "umask 022 && flotilla put k v && flotilla backup create backup"
+        " && flotilla debug bundle bundle.tar && flotilla export keys.jsonl")
+    for private in (new.data, open_to_all.data, tmp_path / "backup"):
+        assert modes_below(private) == {0o700, 0o600}
+    assert open_to_all.has_logged("data_folder_restricted")
+    assert modes_below(of_a_group.data) == {0o750, 0o700, 0o600}
+    assert modes_below(tmp_path / "bundle.tar") == {0o600}
+    assert modes_below(tmp_path / "keys.jsonl") == {0o644}

@@ -1,0 +1,107 @@
+# What has really happened, the model, and the checkers that compare both with the callers' answers.
+flotilla_library(simulation_store_checks
+  SOURCES
+    checkers/access_checker.cc
+    checkers/call_checker.cc
+    checkers/outcome_checker.cc
+    checkers/watch_checker.cc
+    model/native_model.cc
+    model/permissions.cc
+    model/redis_model.cc
+    model/resp_text.cc
+    model/step_run.cc
+    model/timeline.cc
+    oracle/committed_log.cc
+    oracle/key_oracle.cc
+    oracle/leftovers.cc
+    oracle/log_oracle.cc
+    oracle/row_audit.cc
+    oracle/shard_replay.cc
+    oracle/txn_oracle.cc
+  HEADERS
+    checkers/access_checker.h
+    checkers/call_checker.h
+    checkers/outcome_checker.h
+    checkers/watch_checker.h
+    model/change_history.h
+    model/native_model.h
+    model/permissions.h
+    model/redis_model.h
+    model/resp_text.h
+    model/step_run.h
+    model/timeline.h
+    oracle/committed_log.h
+    oracle/key_oracle.h
+    oracle/leftovers.h
+    oracle/log_oracle.h
+    oracle/promised_time.h
+    oracle/row_audit.h
+    oracle/shard_replay.h
+    oracle/txn_oracle.h
+  DEPS
+    absl::str_format
+    absl::strings
+    flotilla::proto_access_policy
+    flotilla::simulation_backup
+)
+# The stored policy and the client library each have a namespace `internal`.
+set_source_files_properties(model/permissions.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+
+flotilla_library(simulation_store
+  SOURCES
+    callers/administrator.cc
+    callers/backups.cc
+    callers/caller.cc
+    callers/callers.cc
+    callers/command_draws.cc
+    callers/http_actions.cc
+    callers/http_messages.cc
+    callers/lease_actions.cc
+    callers/listing.cc
+    callers/native_actions.cc
+    callers/ports.cc
+    callers/redis_actions.cc
+    callers/redis_node_actions.cc
+    callers/request.cc
+    callers/scan_actions.cc
+    callers/watchers.cc
+    faults/lagging_leaders.cc
+    faults/outage_drill.cc
+    faults/step_faults.cc
+    store_options.cc
+    store_world.cc
+  HEADERS
+    callers/administrator.h
+    callers/backups.h
+    callers/caller.h
+    callers/callers.h
+    callers/command_draws.h
+    callers/http_messages.h
+    callers/lease_actions.h
+    callers/listing.h
+    callers/ports.h
+    callers/request.h
+    callers/watchers.h
+    faults/lagging_leaders.h
+    faults/outage_drill.h
+    faults/step_faults.h
+    store_options.h
+    store_world.h
+  DEPS
+    flotilla::simulation_store_checks
+    flotilla::simulation_traffic
+  PRIVATE_DEPS
+    flotilla::proto_coordination_admin
+    flotilla::proto_snapshot
+    flotilla::proto_watch
+    OpenSSL::Crypto
+)
+
+flotilla_test(store_checkers
+  SOURCES
+    checkers/call_checker_test.cc
+    checkers/outcome_checker_test.cc
+    checkers/watch_checker_test.cc
+  DEPS
+    flotilla::simulation_store_checks
+)

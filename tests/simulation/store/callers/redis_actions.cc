@@ -1,0 +1,439 @@
+// The Redis commands on keys: in pipelines, across slots, in MULTI and in scripts.
+#include <algorithm>
+#include <chrono>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "flotilla/v1/kv.pb.h"
+#include "server/core/lua/sha1.h"
+#include "tests/simulation/store/callers/caller.h"
+#include "tests/simulation/store/model/resp_text.h"
+
+namespace flotilla::simulation::store {
+
+namespace {
+
+using Replies = RedisClient::Replies;
+
+// Each command in the arguments follows the number of its words.
+constexpr char kRunCommands[] = R"(
+  local replies, at = {}, 1
+  while ARGV[at] do
+    replies[#replies + 1] = redis.pcall(unpack(ARGV, at + 1, at + ARGV[at]))
+    at = at + 1 + ARGV[at]
+  end
+  return replies)";
+
+std::set<std::string> KeysOfAll(const std::vector<Words>& commands, bool only_written) {
+  std::set<std::string> keys;
+  for (const Words& words : commands) {
+    if (only_written && !CommandWrites(words)) continue;
+    for (const std::string& key : KeysOfCommand(words)) keys.insert(key);
+  }
+  return keys;
+}
+
+bool SpansSlots(const auto& keys) {
+  return std::ranges::any_of(keys, [&keys](const std::string& key) {
+    return sharding::SlotOf(key) != sharding::SlotOf(*keys.begin());
+  });
+}
+
+bool RunsLikeScript(const Words& words) {
+  return (words[0].starts_with("rename") || words[0] == "msetnx") &&
+         SpansSlots(KeysOfCommand(words));
+}
+
+// `replies` are missing if the caller has none.
+Step RunCommands(std::vector<Words> commands, std::optional<Replies> replies,
+                 RedisDialect dialect) {
+  return [commands = std::move(commands), replies = std::move(replies), dialect](StepRun& run) {
+    run.Expect(!replies.has_value() || replies->size() == commands.size());
+    for (size_t i = 0; i < commands.size() && run.is_possible(); ++i) {
+      // A reply for which the node has no memory is replaced by an error.
+      const bool is_seen = replies.has_value() && EndingOfReply((*replies)[i]) == Ending::kServed;
+      RunRedisCommand(run, commands[i], is_seen ? std::string_view((*replies)[i]) : "", dialect);
+    }
+  };
+}
+
+// Each slot has one chain of the commands that were served, and one of those that may have run.
+void RecordPipeline(Request& request, const std::vector<Words>& commands, const Replies& replies,
+                    RedisDialect dialect) {
+  std::map<std::pair<sharding::Slot, Ending>, std::vector<size_t>> chains;
+  Ending best = Ending::kUnknown;
+  request.access().may_need = std::exchange(request.access().needs, {});
+  for (size_t i = 0; i < commands.size(); ++i) {
+    const Ending ending = EndingOfReply(replies[i]);
+    chains[{sharding::SlotOf(commands[i][1]), ending}].push_back(i);
+    best = std::min(best, ending);
+    if (ending == Ending::kServed) request.Uses(commands[i]);
+  }
+  request.End(best, absl::StrJoin(replies, ""));
+  const std::set<std::string> writable = KeysOfAll(commands, true);
+  for (const auto& [kind, indexes] : chains) {
+    Chain& chain = request.Add(nullptr, writable, kind.second);
+    chain.context.bypasses_log = writable.empty();
+    chain.steps.clear();
+    for (const size_t i : indexes)
+      chain.steps.push_back(RunCommands({commands[i]}, Replies{replies[i]}, dialect));
+  }
+}
+
+void SendPipeline(Caller& caller, RedisClient& client) {
+  std::vector<Words> commands = caller.DrawInSlot().Commands();
+  if (caller.random.Chance(1, 4)) {
+    for (const Words& words : caller.DrawInSlot().Commands()) commands.push_back(words);
+  }
+  const RequestPtr request = caller.Begin(DescribeCommands(commands));
+  for (const Words& words : commands) request->Uses(words);
+  client.Send(commands, [=, &caller, resp3 = client.resp3()](const Replies& replies) {
+    RecordPipeline(*request, commands, replies, {resp3});
+    caller.done(EndingOfReply(replies.back()) == Ending::kServed);
+  });
+}
+
+void FollowRedirection(Caller& caller, NodeIndex node, const std::vector<Words>& commands,
+                       int hops_left) {
+  const Endpoint to{node, {.user = caller.endpoint.login.user}, /*is_cluster_port=*/true};
+  const auto client = caller.context.ports.Connect(to, /*resp3=*/false);
+  const auto request = std::make_shared<Request>(caller.context, to, DescribeCommands(commands));
+  for (const Words& words : commands) request->Uses(words);
+  // The caller's other connection to this node makes way.
+  if (const auto other = std::exchange(caller.redis[node], client)) other->Close();
+  client->Send(commands, [=, &caller](const Replies& replies) {
+    caller.redis[node]->Close();
+    RecordPipeline(*request, commands, replies, {});
+    const std::string& last = replies.back();
+    const std::string moved = absl::StrCat("-MOVED ", sharding::SlotOf(commands[0][1]).value, " ");
+    if (!last.starts_with("-MOVED") || hops_left == 0)
+      return caller.done(EndingOfReply(last) == Ending::kServed);
+    if (!last.starts_with(moved) || !last.ends_with(":6174\r\n"))
+      return caller.context.run.record.Fail("impossible answer: " + last);
+    caller.context.run.record.Mark("redis.moved");
+    FollowRedirection(caller, MachineAt(last.substr(moved.size())).value(), commands,
+                      hops_left - 1);
+  });
+}
+
+void SendToClusterPort(Caller& caller) {
+  FollowRedirection(caller, caller.endpoint.node, caller.DrawInSlot().Commands(), 2);
+}
+
+// These commands are atomic only within each slot.
+void SendAcrossSlots(Caller& caller, RedisClient& client) {
+  const Words words = caller.DrawAcrossSlots().Expand(
+      caller.random.Chance(1, 4) ? "mset A V A V |A,V"
+                                 : "mget|mget|exists|touch|del|unlink A A |A |A");
+  const RequestPtr request = caller.Begin(DescribeCommands({words}));
+  request->Uses(words);
+  client.Send({words}, [=, &caller, resp3 = client.resp3()](const Replies& replies) {
+    const bool is_served = request->End(EndingOfReply(replies[0]), replies[0]);
+    const Replies values = RespItems(replies[0]);
+    std::map<sharding::Slot, std::pair<std::vector<Words>, Replies>> slots;
+    for (size_t i = 1; i < words.size(); ++i) {
+      auto& [commands, seen] = slots[sharding::SlotOf(words[i])];
+      commands.push_back({words[0], words[i]});
+      seen.emplace_back();
+      if (words[0] == "mget" && is_served) seen.back() = "*1\r\n" + values.at(i - 1);
+      if (words[0] != "mset") continue;
+      commands.back().push_back(words[++i]);
+      seen.back() = replies[0];
+    }
+    for (const auto& [slot, part] : slots)
+      request->Add(RunCommands(part.first, part.second, {resp3}), KeysOfAll(part.first, true));
+    if (words[0][0] != 'm') request->AddSum(RespInteger(replies[0]).value_or(-1));
+    caller.done(is_served);
+  });
+}
+
+void RenameAcrossSlots(Caller& caller, RedisClient& client) {
+  const Words words =
+      caller.DrawAcrossSlots().Expand("rename,A,A|rename,H,A|renamenx,A,A|msetnx,A,V,A,V");
+  const RequestPtr request = caller.Begin(DescribeCommands({words}));
+  request->Uses(words);
+  client.Send({words}, [=, &caller](const Replies& replies) {
+    const bool is_served = request->End(EndingOfReply(replies[0]), replies[0]);
+    request->Add(RunCommands({words}, replies, {}), KeysOfAll({words}, true))
+        .context.runs_on_copies = RunsLikeScript(words);
+    caller.done(is_served);
+  });
+}
+
+// MULTI and EXEC, perhaps after WATCH.
+class RedisTransaction : public std::enable_shared_from_this<RedisTransaction> {
+ public:
+  RedisTransaction(Caller& caller, RedisClient& client, std::vector<Words> commands)
+      : caller_(caller), client_(client), commands_(std::move(commands)) {}
+
+  void Watch(std::vector<std::string> keys) {
+    if (keys.empty()) return Begin();
+    const RequestPtr request = caller_.Begin("watch " + keys.back());
+    request->Uses(Request::kReads, keys.back());
+    client_.Send({{"watch", keys.back()}}, [this, self = shared_from_this(), request,
+                                            keys](const Replies& replies) mutable {
+      has_failed_watch_ |= !request->End(EndingOfReply(replies[0]), replies[0]);
+      // A connection without a login refuses WATCH before it has any effect.
+      if (has_failed_watch_ && caller_.context.options.Has(Feature::kUsers)) return GiveUp();
+      watched_.try_emplace(keys.back(), request->sent().position, request->answered().position);
+      keys.pop_back();
+      caller_.Pause([self, keys] { self->Watch(keys); });
+    });
+  }
+
+ private:
+  // The positions between which each key was first watched.
+  using Watched = std::map<std::string, std::pair<size_t, size_t>>;
+
+  void GiveUp() {
+    client_.Close();
+    caller_.done(false);
+  }
+
+  void Begin() {
+    std::vector<Words> opening{{"multi"}};
+    if (const uint64_t choice = caller_.random.Below(24); choice < 3) {
+      const std::vector<Words> discarded[] = {
+          {{"unwatch"}}, {{"multi"}, {"discard"}}, {{"multi"}, {"get"}, {"exec"}}};
+      opening.insert(opening.begin(), discarded[choice].begin(), discarded[choice].end());
+      watched_.clear();
+      has_failed_watch_ = false;
+    }
+    client_.Send(opening, [this, self = shared_from_this()](const Replies& replies) {
+      if (replies.front() != kRespOk || replies.back() != kRespOk) return GiveUp();
+      Exec();
+    });
+  }
+
+  void Exec() {
+    std::vector<Words> sent = commands_;
+    // Nothing may run after DISCARD, or beside a command that cannot be queued.
+    const uint64_t ending = caller_.random.Below(30);
+    if (ending == 1) sent.push_back({"ttl", "1", "2"});
+    sent.push_back({ending == 0 ? "discard" : "exec"});
+    const RequestPtr request = caller_.Begin("multi; " + DescribeCommands(sent));
+    for (const Words& words : commands_) request->Uses(words);
+    request->access().may_need = request->access().needs;
+    for (const std::string& key : KeysOfAll(commands_, false)) request->MayRead(key);
+    for (const auto& [key, positions] : watched_) request->MayRead(key);
+    client_.Send(sent, [this, self = shared_from_this(), request, ending](const Replies& replies) {
+      const std::string& reply = replies.back();
+      const auto is_refused = [](const std::string& one) {
+        return EndingOfReply(one) == Ending::kRefused || EndingOfReply(one) == Ending::kDenied;
+      };
+      const bool is_discarded = ending < 2 || (reply.starts_with("-EXECABORT") &&
+                                               std::ranges::any_of(replies, is_refused));
+      const bool is_nil = reply == (client_.resp3() ? "_\r\n" : "*-1\r\n");
+      if (is_nil) request->access().needs.clear();
+      const bool is_served =
+          request->End(is_discarded || (has_failed_watch_ && !reply.starts_with('*')) ||
+                               (has_failed_watch_ && is_nil)
+                           ? Ending::kRefused
+                           : EndingOfReply(reply),
+                       reply);
+      if (is_served && !watched_.empty())
+        caller_.context.run.record.Mark(is_nil ? "redis.watch_broke" : "redis.watch_held");
+      Record(*request, is_served ? std::optional(RespItems(reply)) : std::nullopt, is_nil);
+      if (!is_served) return GiveUp();
+      caller_.done(true);
+    });
+  }
+
+  void Record(Request& request, const std::optional<Replies>& replies, bool is_nil) const {
+    const Step step = [commands = RunCommands(commands_, replies, {client_.resp3()}),
+                       watched = watched_, has_failed = has_failed_watch_, is_nil](StepRun& run) {
+      bool may_run = !has_failed;
+      bool may_abort = false;
+      for (const auto& [name, positions] : watched) {
+        const ModelKey* const key = run.Find(name);
+        std::set<uint64_t> versions;
+        for (size_t at = positions.first; at <= positions.second; ++at) {
+          const KeyState then = run.timeline().At(name, at);
+          versions.insert(then == nullptr ? 0 : then->version);
+        }
+        may_run = versions.erase(key == nullptr ? 0 : key->version) > 0 && may_run;
+        may_abort = may_abort || !versions.empty();
+      }
+      run.Expect(is_nil ? may_abort : may_run);
+      if (!is_nil) commands(run);
+    };
+    request.Add(step, KeysOfAll(commands_, true)).context.runs_on_copies =
+        std::ranges::any_of(commands_, RunsLikeScript);
+  }
+
+  Caller& caller_;
+  RedisClient& client_;
+  const std::vector<Words> commands_;
+  Watched watched_;
+  bool has_failed_watch_ = false;
+};
+
+void SendTransaction(Caller& caller, RedisClient& client) {
+  CommandDraws draws = caller.DrawAtomic();
+  std::vector<Words> commands = draws.Commands(true);
+  // Within its slot, a renamed hash hands its fields over instead of copying them.
+  if (caller.context.options.Has(Feature::kTransactions) && caller.random.Chance(1, 5))
+    commands.push_back(caller.DrawInSlot().Expand("rename H A"));
+  if (caller.random.Chance(1, 8)) commands.insert(commands.begin(), {"echo", "1"});
+  std::vector<std::string> watched(caller.random.Chance(1, 2) ? 0 : caller.random.Between(1, 3));
+  for (std::string& key : watched) key = draws.AnyKey();
+  std::make_shared<RedisTransaction>(caller, client, commands)->Watch(watched);
+}
+
+void ExpireCrowd(Caller& caller, RedisClient& client) {
+  const uint64_t ttl_ms = caller.random.Between(1, CommandDraws::kTtlMax.count() / 2);
+  std::vector<Words> commands;
+  for (const std::string& key : caller.context.options.crowd) {
+    const uint64_t more_ms = caller.random.Chance(1, 8) ? caller.random.Below(ttl_ms) : 0;
+    commands.push_back({"set", key, "1", "px", std::to_string(ttl_ms + more_ms)});
+  }
+  std::make_shared<RedisTransaction>(caller, client, commands)->Watch({});
+}
+
+// A script that fails at its end keeps its writes.
+void RunScript(Caller& caller, RedisClient& client, const std::vector<Words>& commands,
+               const std::function<void(bool)>& done) {
+  const std::set<std::string> keys = KeysOfAll(commands, false);
+  const bool is_read_only = KeysOfAll(commands, true).empty() && caller.random.Chance(1, 2);
+  const bool fails = caller.random.Chance(1, 15);
+  Words eval{"eval", absl::StrCat(kRunCommands, fails ? ".no.field" : ""),
+             std::to_string(keys.size())};
+  if (caller.random.Chance(1, 3)) eval = {"evalsha", server::lua::Sha1Hex(eval[1]), eval[2]};
+  if (is_read_only) eval[0] += "_ro";
+  eval.insert(eval.end(), keys.begin(), keys.end());
+  for (const Words& words : commands) {
+    eval.push_back(std::to_string(words.size()));
+    eval.insert(eval.end(), words.begin(), words.end());
+  }
+  const RequestPtr request = caller.Begin(eval[0] + " " + DescribeCommands(commands));
+  for (const std::string& key : keys)
+    request->Uses(is_read_only ? Request::kReads : Request::kReadsAndWrites, key);
+  client.Send({eval}, [=, &caller, resp3 = client.resp3()](const Replies& replies) {
+    const std::string& reply = replies[0];
+    const bool is_killed = reply.find("SCRIPT KILL") != std::string::npos;
+    const bool is_served = request->End(is_killed ? Ending::kRefused : EndingOfReply(reply), reply);
+    const bool has_replies = is_served && !(fails && reply.starts_with("-ERR"));
+    // The other scripts of its batch may write the other keys.
+    const std::vector<std::string>& all = caller.context.options.all_keys;
+    std::set<std::string> writable = KeysOfAll(commands, true);
+    if (!writable.empty() && !SpansSlots(keys)) {
+      for (const std::string& key : all) {
+        if (sharding::SlotOf(key) == sharding::SlotOf(*keys.begin())) writable.insert(key);
+      }
+    }
+    Chain& chain = request->Add(
+        RunCommands(commands, has_replies ? std::optional(RespItems(reply)) : std::nullopt,
+                    {resp3, true}),
+        writable);
+    chain.context.runs_on_copies = true;
+    if (!SpansSlots(keys))
+      chain.batch =
+          (uint64_t{caller.endpoint.node} + 1) << 16 | sharding::SlotOf(*keys.begin()).value;
+    done(is_served);
+  });
+}
+
+void SendScript(Caller& caller, RedisClient& client) {
+  RunScript(caller, client, caller.DrawAtomic().Commands(true), caller.done);
+}
+
+void KeepWriting(const std::shared_ptr<Caller>& rival, const std::vector<std::string>& keys,
+                 const std::shared_ptr<int>& writes_left) {
+  v1::PipelineOperation operation;
+  const auto fill = [&rival](auto& put, const std::string& key) {
+    put.set_key(key);
+    put.set_value(std::to_string(rival->random.Below(1'000'000)));
+  };
+  for (const std::string& key : keys) {
+    keys.size() == 1 ? fill(*operation.mutable_put(), key)
+                     : fill(*operation.mutable_batch()->add_operations()->mutable_put(), key);
+  }
+  CallNative(*rival, operation, "", [=](bool is_served, const auto&) {
+    if (is_served && --*writes_left > 0) KeepWriting(rival, keys, writes_left);
+  });
+}
+
+// Writes that never pause must neither starve a script nor show it half of a batch.
+template <bool OnlyReads>
+void SendScriptOnBusyKeys(Caller& caller, RedisClient& client) {
+  std::vector<std::string> keys = caller.DrawAcrossSlots().keys();
+  if (!OnlyReads) keys = {caller.random.Pick(keys)};
+  Words command = OnlyReads ? Words{"mget"} : Words{"append", "0"};
+  command.insert(command.begin() + 1, keys.begin(), keys.end());
+  const auto writes_left = std::make_shared<int>(200);
+  for (int rivals = OnlyReads ? 1 : 3; rivals > 0; --rivals)
+    KeepWriting(
+        std::make_shared<Caller>(Caller{.context = caller.context, .endpoint = caller.endpoint}),
+        keys, writes_left);
+  caller.context.run.After(
+      caller.random.Exponential(std::chrono::milliseconds(10)), [=, &caller, &client] {
+        RunScript(caller, client, {command}, [writes_left, &caller](bool is_served) {
+          ClusterRun& run = caller.context.run;
+          if (std::exchange(*writes_left, 0) > 0 || run.safety_phase) return caller.done(is_served);
+          // A request that a fault has swallowed explains a few.
+          run.record.Mark("redis.script_outlasted");
+          if (run.record.marks().at("redis.script_outlasted") > 5)
+            run.record.Fail("liveness: writes starve a script");
+          caller.done(false);
+        });
+      });
+}
+
+}  // namespace
+
+std::string DescribeCommands(const std::vector<Words>& commands) {
+  std::string text;
+  for (const Words& words : commands) text += absl::StrJoin(words, " ").substr(0, 120) + "; ";
+  return text;
+}
+
+std::function<void(Caller&)> WithRedis(void (*action)(Caller&, RedisClient&)) {
+  return [action](Caller& caller) {
+    std::shared_ptr<RedisClient>& client = caller.redis[caller.endpoint.node];
+    if (client != nullptr && client->is_open()) return action(caller, *client);
+    client = caller.context.ports.Connect(caller.endpoint, caller.random.Chance(1, 3));
+    const Login& login = caller.endpoint.login;
+    std::vector<Words> greeting{{"hello", client->resp3() ? "3" : "2"}};
+    const Words auth{"auth", login.user, login.secret};
+    if (!login.secret.empty() && caller.random.Chance(1, 2)) {
+      greeting.insert(greeting.begin(), auth);
+    } else if (!login.secret.empty()) {
+      greeting[0].insert(greeting[0].end(), auth.begin(), auth.end());
+    }
+    client->Send(greeting, [action, &caller, &client](const Replies& replies) {
+      if (!replies.front().starts_with('-') && !replies.back().starts_with('-'))
+        return action(caller, *client);
+      client->Close();
+      caller.done(false);
+    });
+  };
+}
+
+std::vector<Action> RedisActions() {
+  using enum Feature;
+  return {
+      {"pipeline", kRedis, 35, WithRedis(SendPipeline)},
+      // Each command has its own rule for the permissions that it needs.
+      {"pipeline of a user", kUsers, 30, WithRedis(SendPipeline)},
+      {"pipeline on the cluster port", kRedis, 4, SendToClusterPort},
+      {"command across slots", kRedis, 6, WithRedis(SendAcrossSlots)},
+      {"MULTI", kRedis, 20, WithRedis(SendTransaction)},
+      {"mass expiry", kManyKeys, 1, WithRedis(ExpireCrowd)},
+      {"rename across slots", kScripts, 4, WithRedis(RenameAcrossSlots)},
+      {"script", kScripts, 25, WithRedis(SendScript)},
+      {"script that writes a busy key", kScripts, 1, WithRedis(SendScriptOnBusyKeys<false>)},
+      {"script that reads busy keys", kScripts, 2, WithRedis(SendScriptOnBusyKeys<true>)},
+  };
+}
+
+}  // namespace flotilla::simulation::store

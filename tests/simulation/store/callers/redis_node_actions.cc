@@ -1,0 +1,170 @@
+// The Redis commands that a node carries out itself: those on all keys, and those on none.
+#include <algorithm>
+#include <functional>
+#include <map>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/escaping.h"
+#include "absl/strings/str_join.h"
+#include "tests/simulation/store/callers/caller.h"
+#include "tests/simulation/store/model/resp_text.h"
+
+namespace flotilla::simulation::store {
+
+namespace {
+
+using Items = std::vector<std::string>;
+
+// Repeats the command with each cursor, which is the word at `at`. `done` gets the items of all
+// pages, and the last reply.
+void Walk(RedisClient& client, Words words, size_t at, Items items,
+          const std::function<void(const Items&, const std::string&)>& done) {
+  client.Send({words}, [=, &client](const RedisClient::Replies& replies) mutable {
+    const Items halves = RespItems(replies[0]);
+    if (halves.size() != 2) return done(items, replies[0]);
+    for (const std::string& item : RespItems(halves[1])) items.push_back(item);
+    words[at] = RespText(halves[0]);
+    if (words[at] == "0") return done(items, replies[0]);
+    Walk(client, words, at, items, done);
+  });
+}
+
+Step SeeExistence(const std::string& name, bool is_listed, const std::string& type = "") {
+  return [=](StepRun& run) {
+    const ModelKey* const key = run.Find(name);
+    run.Expect(is_listed ==
+               (key != nullptr && (type.empty() || key->is_hash() == (type == "hash"))));
+  };
+}
+
+void ListKeys(Caller& caller, RedisClient& client) {
+  // Each pattern, the prefix of its keys, and the last letters that it rules out.
+  const Words pattern = caller.random.Pick<Words>({{"*", "", ""},
+                                                   {"a/*", "a/", ""},
+                                                   {"*[^x]", "", "x"},
+                                                   {"b/\\{?*}", "b/", ""},
+                                                   {"[a-c]/*[x0-9]", "", "}"}});
+  Words words{"keys", pattern[0]};
+  std::string type;
+  if (caller.random.Chance(2, 3)) {
+    words = {"scan",     "0",     "match",
+             pattern[0], "count", std::to_string(2 << caller.random.Below(6))};
+    type = caller.random.Pick<std::string>({"", "", "hash", "string"});
+    if (!type.empty()) words.insert(words.end(), {"type", type});
+  }
+  const RequestPtr request = caller.Begin(DescribeCommands({words}));
+  request->Uses(Request::kReads, pattern[1]);
+  const auto done = [=, &caller](const Items& items, const std::string& reply) {
+    // The cache of cursors may have dropped this one.
+    const Ending ending =
+        reply.starts_with("-ERR invalid cursor") ? Ending::kRefused : EndingOfReply(reply);
+    if (!request->End(ending, absl::StrJoin(items, "") + reply)) return caller.done(false);
+    size_t listed = 0;
+    for (const std::string& key : caller.context.options.all_keys) {
+      if (!key.starts_with(pattern[1]) || pattern[2].ends_with(key.back())) continue;
+      const bool is_listed = std::ranges::count(items, RespBulk(key)) > 0;
+      listed += is_listed ? 1 : 0;
+      request->Add(SeeExistence(key, is_listed, type));
+    }
+    request->Expect(reply.starts_with('*') && listed == items.size());
+    caller.done(true);
+  };
+  if (words[0] == "scan") return Walk(client, words, 1, {}, done);
+  client.Send({words}, [done](const RedisClient::Replies& replies) {
+    done(RespItems(replies[0]), replies[0]);
+  });
+}
+
+// Each field has been as the walk shows it, at some moment.
+void WalkHash(Caller& caller, RedisClient& client) {
+  const Words words = caller.DrawInSlot().Expand("hscan H 0 |count,25|count,70");
+  const RequestPtr request = caller.Begin(DescribeCommands({words}));
+  request->Uses(Request::kReads, words[1]);
+  Walk(client, words, 2, {}, [=, &caller](const Items& items, const std::string& reply) {
+    if (!request->End(EndingOfReply(reply), reply)) return caller.done(false);
+    std::map<std::string, std::string> fields;
+    const KeyState before = caller.context.oracle.timeline().At(words[1], request->sent().position);
+    if (before != nullptr && before->fields.list != nullptr) {
+      for (const auto& [name, value] : *before->fields.list) fields[name] = "$-1\r\n";
+    }
+    for (size_t i = 1; i < items.size(); i += 2) fields[RespText(items[i - 1])] = items[i];
+    if (items.size() > 140) caller.context.run.record.Mark("redis.hash_paged");
+    if (reply.starts_with('-')) fields = {{"f", reply}};
+    for (const auto& field : fields) {
+      request->Add([key = words[1], field](StepRun& run) {
+        RunRedisCommand(run, {"hget", key, field.first}, field.second);
+      });
+    }
+    caller.done(true);
+  });
+}
+
+void UseAllKeys(Caller& caller, RedisClient& client) {
+  const bool flushes = caller.random.Chance(1, 5);
+  const Words words = caller.DrawInSlot().Expand(flushes ? "flushdb|flushall |sync|async"
+                                                         : "dbsize|dbsize|randomkey");
+  const RequestPtr request = caller.Begin(DescribeCommands({words}));
+  request->Uses(flushes ? Request::kWritesAndMayRead : Request::kReads, "");
+  client.Send({words}, [=, &caller](const RedisClient::Replies& replies) {
+    const std::string& reply = replies[0];
+    const bool is_served = request->End(EndingOfReply(reply), reply);
+    request->Expect(!reply.starts_with('-'));
+    if (!RespText(reply).empty()) request->Add(SeeExistence(RespText(reply), true));
+    for (const std::string& key : caller.context.options.all_keys) {
+      if (flushes) {
+        request->Add(CountKey("del", key), {key});
+      } else if (RespText(reply).empty()) {
+        request->Add(CountKey("exists", key));
+      }
+    }
+    if (!flushes) request->AddSum(RespInteger(reply).value_or(0));
+    caller.done(is_served);
+  });
+}
+
+// Each command, and the type of its reply in RESP2. None of them changes a key.
+constexpr std::pair<std::string_view, char> kKeylessCommands[] = {
+    {"ping|readonly|readwrite|asking|reset|quit|select,0|function,flush|script,flush", '+'},
+    {"client setname,caller|setinfo,lib-name,caller|no-evict,on|redirect,on", '+'},
+    {"config resetstat|set,hash-max-listpack-entries,1", '+'},
+    {"cluster,keyslot,A|client,id|command,count|wait,1,0", ':'},
+    {"cluster,nodes|cluster,info|cluster,myid|acl,whoami|info|info,keyspace", '$'},
+    {"client,getname|client,info|client,list|script,load,--", '$'},
+    {"cluster,slots|cluster,shards|time|role|config,get,*|script,exists,0", '*'},
+    {"command |info,get|list|getkeys,get,A", '*'},
+    {"command|client|cluster|config|function|script help", '*'},
+    {"script kill", 0},
+};
+
+// The connection ends afterwards, because some of the commands change how it behaves.
+void SendKeyless(Caller& caller, RedisClient& client) {
+  const auto& command = kKeylessCommands[caller.random.Below(std::size(kKeylessCommands))];
+  const Words words = caller.DrawInSlot().Expand(command.first);
+  client.Send({words}, [=, &caller, &client](const RedisClient::Replies& replies) {
+    const std::string& reply = replies[0];
+    const bool is_served = EndingOfReply(reply) == Ending::kServed;
+    if (is_served && command.second != 0 &&
+        (client.resp3() ? reply[0] == '-' : reply[0] != command.second)) {
+      caller.context.run.record.Fail("impossible answer: " + DescribeCommands({words}) +
+                                     absl::CEscape(reply));
+    }
+    client.Close();
+    caller.done(is_served);
+  });
+}
+
+}  // namespace
+
+std::vector<Action> RedisNodeActions() {
+  return {
+      {"KEYS or SCAN", Feature::kRedis, 3, WithRedis(ListKeys)},
+      {"HSCAN", Feature::kRedis, 2, WithRedis(WalkHash)},
+      {"command on all keys", Feature::kRedis, 2, WithRedis(UseAllKeys)},
+      {"command without keys", Feature::kRedis, 6, WithRedis(SendKeyless)},
+  };
+}
+
+}  // namespace flotilla::simulation::store

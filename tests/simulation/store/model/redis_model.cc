@@ -1,0 +1,496 @@
+#include "tests/simulation/store/model/redis_model.h"
+
+#include <algorithm>
+#include <cmath>
+#include <cstdlib>
+#include <set>
+#include <string_view>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_format.h"
+#include "base/check.h"
+#include "sharding/slot.h"
+#include "tests/simulation/store/model/resp_text.h"
+
+namespace flotilla::simulation::store {
+
+namespace {
+
+constexpr const char* kRespError = "-ERR ";
+constexpr const char* kRespWrongType = "-WRONGTYPE ";
+
+struct Asked {
+  StepRun& run;
+  const Words& words;
+  std::string_view seen;  // the reply, or empty
+  RedisDialect dialect;
+
+  const std::string& name() const { return words[0]; }
+  const std::string& key() const { return words[1]; }
+  ModelKey* Find() const { return run.Find(key()); }
+  bool FindsHash() const { return Find() != nullptr && Find()->is_hash(); }
+  bool FindsString() const { return Find() != nullptr && !Find()->is_hash(); }
+  std::string ValueOr(const std::string& absent) const {
+    return Find() == nullptr ? absent : Find()->value;
+  }
+  const ModelFields::List& Fields() const {
+    static const ModelFields::List kNone;
+    return FindsHash() ? *Find()->fields.list : kNone;
+  }
+  std::string Nil() const { return dialect.resp3 ? "_\r\n" : "$-1\r\n"; }
+};
+
+std::string Int(int64_t number) { return RespLine(':', number); }
+std::string Flag(bool is_set) { return Int(is_set ? 1 : 0); }
+
+// --- Numbers and options. -----------------------------------------------------------------------
+
+std::optional<std::string> IntegerSum(const std::string& text, int64_t amount) {
+  const std::optional<int64_t> number = StrictInteger(text);
+  int64_t sum = 0;
+  if (!number.has_value() || __builtin_add_overflow(*number, amount, &sum)) return std::nullopt;
+  return std::to_string(sum);
+}
+
+std::optional<long double> FiniteFloat(const std::string& text) {
+  char* end = nullptr;
+  const long double number = std::strtold(text.c_str(), &end);
+  const bool is_whole = !text.empty() && !absl::ascii_isspace(static_cast<uint8_t>(text[0])) &&
+                        end == text.data() + text.size();
+  return is_whole && std::isfinite(number) ? std::optional(number) : std::nullopt;
+}
+
+std::optional<std::string> FloatSum(const std::string& text, const std::string& amount) {
+  const std::optional<long double> a = FiniteFloat(text);
+  const std::optional<long double> b = FiniteFloat(amount);
+  if (!a.has_value() || !b.has_value()) return std::nullopt;
+  if (*a + *b == 0) return "0";
+  std::string sum = absl::StrFormat("%.17f", *a + *b);
+  sum.erase(sum.find_last_not_of('0') + 1);
+  if (sum.ends_with('.')) sum.pop_back();
+  return sum;
+}
+
+struct NamedTime {
+  int64_t ms = 0;
+  bool is_absolute = false;
+};
+
+// `unit` is the name of a command or an option, such as "pexpireat" or "ex".
+std::optional<NamedTime> TimeIn(std::string_view unit, const std::string& text) {
+  const std::optional<int64_t> time = StrictInteger(text);
+  if (!time.has_value() || *time == INT64_MAX) return std::nullopt;
+  return NamedTime{*time * (unit.starts_with('p') ? 1 : 1000), unit.ends_with("at")};
+}
+
+struct GivenOptions {
+  GivenOptions(const Words& words, size_t first) {
+    for (size_t i = first; i < words.size(); ++i) {
+      const std::string word = absl::AsciiStrToLower(words[i]);
+      if (word == "ex" || word == "px" || word == "exat" || word == "pxat") {
+        has_time = true;
+        time = TimeIn(word, words[++i]);
+      } else {
+        flags.insert(word);
+      }
+    }
+  }
+  bool Has(const std::string& flag) const { return flags.contains(flag); }
+  bool HasBadTime() const { return has_time && (!time.has_value() || time->ms <= 0); }
+
+  std::set<std::string> flags;
+  bool has_time = false;
+  std::optional<NamedTime> time;
+};
+
+// --- Strings. -----------------------------------------------------------------------------------
+
+std::string OnGet(const Asked& asked) {
+  if (asked.FindsHash()) return kRespWrongType;
+  return asked.Find() == nullptr ? asked.Nil() : RespBulk(asked.Find()->value);
+}
+
+std::string OnSet(const Asked& asked) {
+  const GivenOptions options(asked.words, 3);
+  if (options.HasBadTime() || (options.Has("nx") && options.Has("xx")) ||
+      (options.Has("keepttl") && options.has_time)) {
+    return kRespError;
+  }
+  std::string reply = options.Has("get") ? OnGet(asked) : kRespOk;
+  if (reply == kRespWrongType) return reply;
+  const ModelKey* const old = options.flags.empty() ? nullptr : asked.Find();
+  if (options.Has(old == nullptr ? "xx" : "nx")) return options.Has("get") ? reply : asked.Nil();
+  const auto kept = old != nullptr && options.Has("keepttl") ? old->deadline : std::nullopt;
+  const bool keeps_lease = old != nullptr && options.Has("keepttl") && !old->lease.empty();
+  ModelKey& key = keeps_lease ? asked.run.Change(asked.key()) : asked.run.Create(asked.key());
+  key.value = asked.words[2];
+  key.deadline = kept;
+  if (options.time.has_value())
+    asked.run.SetDeadline(asked.key(), options.time->ms, options.time->is_absolute);
+  return reply;
+}
+
+std::string OnShortSet(const Asked& asked) {
+  const Words& words = asked.words;
+  Words set{"set", asked.key(), words.back()};
+  if (words.size() == 4) set.insert(set.end(), {asked.name() == "setex" ? "ex" : "px", words[2]});
+  if (words.size() == 3) set.emplace_back(asked.name() == "setnx" ? "nx" : "get");
+  const std::string reply = OnSet({asked.run, set, "", asked.dialect});
+  return asked.name() == "setnx" ? Flag(reply == kRespOk) : reply;
+}
+
+std::string OnGetDel(const Asked& asked) {
+  std::string reply = OnGet(asked);
+  if (asked.FindsString()) asked.run.Erase(asked.key());
+  return reply;
+}
+
+std::string OnGetEx(const Asked& asked) {
+  std::string reply = OnGet(asked);
+  if (!asked.FindsString()) return reply;
+  const GivenOptions options(asked.words, 2);
+  if (options.HasBadTime()) return kRespError;
+  if (options.time.has_value()) {
+    asked.run.Change(asked.key());
+    asked.run.SetDeadline(asked.key(), options.time->ms, options.time->is_absolute);
+  } else if (options.Has("persist") && asked.Find()->deadline.has_value()) {
+    asked.run.Change(asked.key()).deadline.reset();
+  }
+  return reply;
+}
+
+std::string OnMultiGet(const Asked& asked) {
+  std::string reply = RespLine('*', std::ssize(asked.words) - 1);
+  for (size_t i = 1; i < asked.words.size(); ++i) {
+    const ModelKey* const key = asked.run.Find(asked.words[i]);
+    reply += key == nullptr || key->is_hash() ? asked.Nil() : RespBulk(key->value);
+  }
+  return reply;
+}
+
+std::string OnMultiSet(const Asked& asked) {
+  const Words& words = asked.words;
+  for (size_t i = 1; asked.name() == "msetnx" && i < words.size(); i += 2) {
+    if (asked.run.Find(words[i]) != nullptr) return Int(0);
+  }
+  for (size_t i = 1; i < words.size(); i += 2) asked.run.Create(words[i]).value = words[i + 1];
+  return asked.name() == "mset" ? kRespOk : Int(1);
+}
+
+std::string StoreAndCount(const Asked& asked, const std::string& value) {
+  if (value.size() > kModelValueBytesMax) return kRespError;
+  asked.run.Change(asked.key()).value = value;
+  return Int(std::ssize(value));
+}
+
+std::string OnAppend(const Asked& asked) {
+  if (asked.FindsHash()) return kRespWrongType;
+  return StoreAndCount(asked, asked.ValueOr("") + asked.words[2]);
+}
+
+std::string OnStringLength(const Asked& asked) {
+  return asked.FindsHash() ? kRespWrongType : Int(std::ssize(asked.ValueOr("")));
+}
+
+std::string OnGetRange(const Asked& asked) {
+  if (asked.FindsHash()) return kRespWrongType;
+  const std::string value = asked.ValueOr("");
+  int64_t first = StrictInteger(asked.words[2]).value_or(0);
+  int64_t last = StrictInteger(asked.words[3]).value_or(0);
+  if (first < 0 && last < 0 && first > last) return RespBulk("");
+  if (first < 0) first = std::max<int64_t>(0, first + std::ssize(value));
+  if (last < 0) last = std::max<int64_t>(0, last + std::ssize(value));
+  std::string part;
+  for (int64_t i = first; i <= last && i < std::ssize(value); ++i) part += value[i];
+  return RespBulk(part);
+}
+
+std::string OnSetRange(const Asked& asked) {
+  const int64_t offset = StrictInteger(asked.words[2]).value_or(-1);
+  const std::string& patch = asked.words[3];
+  if (offset < 0) return kRespError;
+  if (patch.empty() || asked.FindsHash()) return OnStringLength(asked);
+  std::string value = asked.ValueOr("");
+  if (std::ssize(value) < offset) value.resize(offset, '\0');
+  return StoreAndCount(asked, value.replace(offset, patch.size(), patch));
+}
+
+std::string OnIncrement(const Asked& asked) {
+  const std::optional<int64_t> amount = asked.words.size() == 2 ? 1 : StrictInteger(asked.words[2]);
+  const bool is_down = asked.name().starts_with('d');
+  if (!amount.has_value() || (is_down && *amount == INT64_MIN)) return kRespError;
+  if (asked.FindsHash()) return kRespWrongType;
+  const auto sum = IntegerSum(asked.ValueOr("0"), is_down ? -*amount : *amount);
+  if (!sum.has_value()) return kRespError;
+  asked.run.Change(asked.key()).value = *sum;
+  return ":" + *sum + "\r\n";
+}
+
+std::string OnIncrementFloat(const Asked& asked) {
+  if (asked.FindsHash()) return kRespWrongType;
+  const std::optional<std::string> sum = FloatSum(asked.ValueOr("0"), asked.words[2]);
+  if (!sum.has_value()) return kRespError;
+  asked.run.Change(asked.key()).value = *sum;
+  return RespBulk(*sum);
+}
+
+// --- Keys of any type. --------------------------------------------------------------------------
+
+std::string OnCountKeys(const Asked& asked) {
+  int64_t found = 0;
+  for (size_t i = 1; i < asked.words.size(); ++i) {
+    if (asked.run.Find(asked.words[i]) == nullptr) continue;
+    ++found;
+    asked.run.Count(1);
+    if (asked.name() == "del" || asked.name() == "unlink") asked.run.Erase(asked.words[i]);
+  }
+  return Int(found);
+}
+
+std::string OnType(const Asked& asked) {
+  if (asked.Find() == nullptr) return "+none\r\n";
+  return asked.FindsHash() ? "+hash\r\n" : "+string\r\n";
+}
+
+std::string OnRename(const Asked& asked) {
+  const std::string& target = asked.words[2];
+  const bool replaces = asked.name() == "rename";
+  if (asked.Find() == nullptr) return kRespError;
+  if (!replaces && asked.run.Find(target) != nullptr) return Int(0);
+  if (target == asked.key()) return kRespOk;
+  const ModelKey source = *asked.Find();
+  asked.run.Erase(asked.key());
+  ModelKey& key = asked.run.Create(target);
+  key.value = source.value;
+  key.fields = source.fields;
+  key.deadline = source.deadline;
+  if (key.deadline.has_value() && sharding::SlotOf(target) != sharding::SlotOf(asked.key()))
+    asked.run.RestartDeadline(target);
+  return replaces ? kRespOk : Int(1);
+}
+
+// A key without a deadline counts as one that lives for ever.
+bool AllowsExpiry(StepRun& run, const GivenOptions& options, const ModelKey& key, NamedTime time) {
+  if (!key.deadline.has_value()) return !options.Has("xx") && !options.Has("gt");
+  const NumberRange old = time.is_absolute ? key.deadline->unix_ms : key.deadline->left_ms;
+  if (options.Has("gt")) return run.Choose(time.ms > old.min, time.ms <= old.max);
+  if (options.Has("lt"))
+    return run.Choose(time.ms < old.max, std::max<int64_t>(time.ms, 0) >= old.min);
+  return !options.Has("nx");
+}
+
+std::string OnExpire(const Asked& asked) {
+  const GivenOptions options(asked.words, 3);
+  const std::optional<NamedTime> time = TimeIn(asked.name(), asked.words[2]);
+  if (!time.has_value() || (options.Has("nx") && options.flags.size() > 1) ||
+      (options.Has("gt") && options.Has("lt"))) {
+    return kRespError;
+  }
+  const ModelKey* const key = asked.Find();
+  if (key == nullptr || !AllowsExpiry(asked.run, options, *key, *time)) return Int(0);
+  asked.run.Change(asked.key());
+  asked.run.SetDeadline(asked.key(), time->ms, time->is_absolute);
+  return Int(1);
+}
+
+std::string OnPersist(const Asked& asked) {
+  if (asked.Find() == nullptr || !asked.Find()->deadline.has_value()) return Int(0);
+  asked.run.Change(asked.key()).deadline.reset();
+  return Int(1);
+}
+
+std::string OnShowDeadline(const Asked& asked) {
+  ModelKey* const key = asked.Find();
+  if (key == nullptr) return Int(-2);
+  if (!key->deadline.has_value()) return Int(-1);
+  const int64_t shown = RespInteger(asked.seen).value_or(-1);
+  if (shown < 0 || shown > INT64_MAX / 2000) return Int(0);
+  const NumberRange ms = asked.name().starts_with('p')
+                             ? NumberRange{shown, shown}
+                             : NumberRange{shown * 1000 - 500, shown * 1000 + 499};
+  if (asked.name().ends_with("ttl")) {
+    asked.run.SeeWithin(key->deadline->left_ms, ms);
+  } else {
+    asked.run.SeeWithin(key->deadline->unix_ms, ms);
+  }
+  return Int(shown);
+}
+
+std::string OnEcho(const Asked& asked) { return RespBulk(asked.words[1]); }
+
+// --- Hashes. ------------------------------------------------------------------------------------
+
+auto FieldIn(auto& fields, const std::string& name) {
+  return std::ranges::find(fields, name, &ModelFields::List::value_type::first);
+}
+
+std::optional<std::string> FieldOf(const Asked& asked, const std::string& name) {
+  const auto found = FieldIn(asked.Fields(), name);
+  return found == asked.Fields().end() ? std::nullopt : std::optional(found->second);
+}
+
+void StoreFields(const Asked& asked, ModelFields::List fields) {
+  if (fields.empty()) return asked.run.Erase(asked.key());
+  asked.run.Change(asked.key()).fields = {std::make_shared<ModelFields::List>(std::move(fields))};
+}
+
+std::string OnHashSet(const Asked& asked) {
+  const Words& words = asked.words;
+  if (words.size() % 2 != 0) return kRespError;
+  if (asked.FindsString()) return kRespWrongType;
+  if (asked.name() == "hsetnx" && FieldOf(asked, words[2]).has_value()) return Int(0);
+  ModelFields::List fields = asked.Fields();
+  int64_t added = 0;
+  for (size_t i = 2; i < words.size(); i += 2) {
+    if (const auto found = FieldIn(fields, words[i]); found != fields.end()) {
+      found->second = words[i + 1];
+    } else {
+      fields.emplace_back(words[i], words[i + 1]);
+      ++added;
+    }
+  }
+  StoreFields(asked, std::move(fields));
+  return asked.name() == "hmset" ? kRespOk : Int(added);
+}
+
+std::string OnHashDelete(const Asked& asked) {
+  if (asked.FindsString()) return kRespWrongType;
+  ModelFields::List fields = asked.Fields();
+  const size_t erased = std::erase_if(fields, [&](const auto& field) {
+    return std::find(asked.words.begin() + 2, asked.words.end(), field.first) != asked.words.end();
+  });
+  if (erased > 0) StoreFields(asked, std::move(fields));
+  return Int(static_cast<int64_t>(erased));
+}
+
+std::string OnHashIncrement(const Asked& asked) {
+  const std::string& amount = asked.words[3];
+  const bool is_float = asked.name() == "hincrbyfloat";
+  const auto add_to = [&](const std::string& text) -> std::optional<std::string> {
+    if (is_float) return FloatSum(text, amount);
+    const std::optional<int64_t> number = StrictInteger(amount);
+    return number.has_value() ? IntegerSum(text, *number) : std::nullopt;
+  };
+  if (!add_to("0").has_value()) return kRespError;
+  if (asked.FindsString()) return kRespWrongType;
+  const std::optional<std::string> sum = add_to(FieldOf(asked, asked.words[2]).value_or("0"));
+  if (!sum.has_value()) return kRespError;
+  OnHashSet({asked.run, {"hset", asked.key(), asked.words[2], *sum}, ""});
+  return is_float ? RespBulk(*sum) : ":" + *sum + "\r\n";
+}
+
+std::string OnHashGet(const Asked& asked) {
+  if (asked.FindsString()) return kRespWrongType;
+  if (asked.name() == "hlen") return Int(std::ssize(asked.Fields()));
+  std::string reply = asked.name() == "hmget" ? RespLine('*', std::ssize(asked.words) - 2) : "";
+  for (size_t i = 2; i < asked.words.size(); ++i) {
+    const std::optional<std::string> value = FieldOf(asked, asked.words[i]);
+    if (asked.name() == "hexists") return Flag(value.has_value());
+    if (asked.name() == "hstrlen") return Int(std::ssize(value.value_or("")));
+    reply += value.has_value() ? RespBulk(*value) : asked.Nil();
+  }
+  return reply;
+}
+
+// The callers give HSCAN a count above the size of any hash, and perhaps a prefix as its pattern.
+std::string OnHashList(const Asked& asked) {
+  if (asked.FindsString()) return kRespWrongType;
+  std::string_view prefix = asked.words.size() == 7 ? std::string_view(asked.words[6]) : "*";
+  prefix.remove_suffix(1);
+  std::string items;
+  int64_t count = 0;
+  for (const auto& [name, value] : asked.Fields()) {
+    if (!name.starts_with(prefix)) continue;
+    ++count;
+    if (asked.name() != "hvals") items += RespBulk(name);
+    if (asked.name() != "hkeys") items += RespBulk(value);
+  }
+  if (asked.name() == "hscan") return "*2\r\n" + RespBulk("0") + RespLine('*', 2 * count) + items;
+  if (asked.name() != "hgetall") return RespLine('*', count) + items;
+  const bool is_map = asked.dialect.resp3 && !asked.dialect.is_script;
+  return (is_map ? RespLine('%', count) : RespLine('*', 2 * count)) + items;
+}
+
+// --- The table. ---------------------------------------------------------------------------------
+
+struct ModelCommand {
+  std::string (*run)(const Asked& asked);
+  bool writes = false;
+};
+
+const ModelCommand& ModelOf(const std::string& name) {
+  constexpr bool kWrites = true;
+  static const std::map<std::string, ModelCommand> kCommands = [] {
+    std::map<std::string, ModelCommand> commands;
+    const auto add = [&](std::initializer_list<const char*> names, ModelCommand command) {
+      for (const char* one : names) commands.emplace(one, command);
+    };
+    add({"get"}, {OnGet});
+    add({"set"}, {OnSet, kWrites});
+    add({"setnx", "setex", "psetex", "getset"}, {OnShortSet, kWrites});
+    add({"getdel"}, {OnGetDel, kWrites});
+    add({"getex"}, {OnGetEx, kWrites});
+    add({"mget"}, {OnMultiGet});
+    add({"mset", "msetnx"}, {OnMultiSet, kWrites});
+    add({"append"}, {OnAppend, kWrites});
+    add({"strlen"}, {OnStringLength});
+    add({"getrange", "substr"}, {OnGetRange});
+    add({"setrange"}, {OnSetRange, kWrites});
+    add({"incr", "decr", "incrby", "decrby"}, {OnIncrement, kWrites});
+    add({"incrbyfloat"}, {OnIncrementFloat, kWrites});
+    add({"del", "unlink"}, {OnCountKeys, kWrites});
+    add({"exists", "touch"}, {OnCountKeys});
+    add({"type"}, {OnType});
+    add({"rename", "renamenx"}, {OnRename, kWrites});
+    add({"expire", "pexpire", "expireat", "pexpireat"}, {OnExpire, kWrites});
+    add({"persist"}, {OnPersist, kWrites});
+    add({"ttl", "pttl", "expiretime", "pexpiretime"}, {OnShowDeadline});
+    add({"echo"}, {OnEcho});
+    add({"hset", "hmset", "hsetnx"}, {OnHashSet, kWrites});
+    add({"hdel"}, {OnHashDelete, kWrites});
+    add({"hincrby", "hincrbyfloat"}, {OnHashIncrement, kWrites});
+    add({"hget", "hmget", "hexists", "hstrlen", "hlen"}, {OnHashGet});
+    add({"hgetall", "hkeys", "hvals", "hscan"}, {OnHashList});
+    return commands;
+  }();
+  const auto found = kCommands.find(name);
+  FLOTILLA_CHECK_MSG(found != kCommands.end(), "the model lacks a command");
+  return found->second;
+}
+
+bool IsRoundedByLua(const std::string& reply) {
+  constexpr int64_t kLargestExact = int64_t{1} << 53;
+  const int64_t number = RespInteger(reply).value_or(0);
+  return number > kLargestExact || number < -kLargestExact;
+}
+
+}  // namespace
+
+void RunRedisCommand(StepRun& run, const Words& words, std::string_view seen,
+                     RedisDialect dialect) {
+  const std::string reply = ModelOf(words[0]).run({run, words, seen, dialect});
+  if (seen.empty()) return;
+  run.Expect(RespMatches(reply, seen) || (dialect.is_script && IsRoundedByLua(reply)));
+}
+
+bool CommandWrites(const Words& words) { return ModelOf(words[0]).writes; }
+
+bool CommandReveals(const Words& words) {
+  static const std::set<std::string> kBlind = {"append", "del",    "hdel",  "hmset", "hset",
+                                               "mset",   "psetex", "setex", "unlink"};
+  if (words[0] != "set") return !kBlind.contains(words[0]);
+  const GivenOptions options(words, 3);
+  return options.Has("get") || options.Has("nx") || options.Has("xx");
+}
+
+std::vector<std::string> KeysOfCommand(const Words& words) {
+  const auto run = ModelOf(words[0]).run;
+  if (run == OnEcho) return {};
+  if (run == OnCountKeys || run == OnMultiGet || run == OnRename)
+    return {words.begin() + 1, words.end()};
+  std::vector<std::string> keys{words[1]};
+  for (size_t i = 3; run == OnMultiSet && i < words.size(); i += 2) keys.push_back(words[i]);
+  return keys;
+}
+
+}  // namespace flotilla::simulation::store

@@ -1,0 +1,159 @@
+#include "tests/simulation/store/oracle/row_audit.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <map>
+#include <set>
+#include <string_view>
+
+#include "base/coding.h"
+#include "kv/applied_state.h"
+#include "kv/rows/rows.h"
+
+namespace flotilla::simulation::store {
+
+namespace {
+
+class RowAudit {
+ public:
+  explicit RowAudit(const kv::AppliedState& applied) : applied_(applied) {}
+
+  // Takes the rows in their order. Each of these returns the misfit, or null.
+  const char* Take(std::string_view key, std::string_view value) {
+    if (key < data_end_) return TakeKey(key, value);
+    // These are the rows of leases and watches.
+    if (key < deadlines_begin_ || key >= owners_end_) return nullptr;
+    if (key < deadlines_end_) return TakeDeadline(key, value);
+    if (key < dropped_begin_) return TakeField(key, value);
+    if (key >= owners_begin_) return TakeOwner(key, value);
+    if (key != kv::DroppedRowKey(applied_.expiry.dropped_begin + dropped_++))
+      return "a dropped hash out of turn";
+    const uint64_t hash = kv::DecodeFieldRowKey(value).hash;
+    if (hashes_.contains(hash)) return "a hash that is both dropped and in use";
+    dropped_hashes_.insert(hash);
+    if (const auto left = unowned_.find(hash); left != unowned_.end() && left->second >= value)
+      unowned_.erase(left);
+    return nullptr;
+  }
+
+  const char* Finish() const {
+    const kv::ExpiryState& expiry = applied_.expiry;
+    if (!unindexed_.empty()) return "a key whose deadline is not in the index";
+    if (!unowned_.empty()) return "fields that nothing will reap";
+    // From cluster version 3 on, the count only tells whether hashes may lack owner rows.
+    const bool counts = expiry.owning_keys > 0 && expiry.passes_left == 0;
+    if (counts && owning_keys_ != expiry.owning_keys)
+      return "a wrong count of the keys that own rows";
+    if (has_leftovers_ && expiry.passes_left == 0) return "leftovers that no search will find";
+    if (dropped_ != expiry.dropped_end - expiry.dropped_begin)
+      return "a wrong count of dropped hashes";
+    for (const auto& [id, hash] : hashes_) {
+      if (hash.orders.size() != hash.head.fields) return "a hash with a wrong count of fields";
+      if (hash.bytes != hash.head.bytes) return "a hash with a wrong count of bytes";
+      if (!hash.has_owner_row && expiry.owning_keys == 0) return "a hash without an owner row";
+    }
+    return nullptr;
+  }
+
+ private:
+  struct Hash {
+    kv::redis::HashHead head;
+    std::string key;
+    bool has_owner_row = false;
+    std::set<uint64_t> orders;
+    uint64_t bytes = 0;
+  };
+
+  const char* TakeKey(std::string_view key, std::string_view value) {
+    const absl::StatusOr<kv::DataRow> row = kv::DecodeDataRow(value);
+    if (!row.ok()) return "a row that cannot be read";
+    if (row->expiry.is_set() || row->is_hash) ++owning_keys_;
+    if (row->expiry.is_set()) {
+      deadlines_.emplace(key, row->expiry.deadline_ms);
+      unindexed_.emplace(key);
+    }
+    if (!row->is_hash) return nullptr;
+    const auto head = kv::DecodeHashHead(row->value).value_or(kv::redis::HashHead());
+    if (head.fields == 0) return "an empty hash";
+    if (head.id > applied_.revision) return "a hash whose id is still to be given out";
+    const bool is_new =
+        hashes_.emplace(head.id, Hash{.head = head, .key = std::string(key)}).second;
+    return is_new ? nullptr : "two keys of one hash";
+  }
+
+  const char* TakeDeadline(std::string_view key, std::string_view value) {
+    const kv::DeadlineRowId id = kv::DecodeDeadlineRowKey(key);
+    const uint64_t first = applied_.expiry.first_deadline_ms;
+    if (first == 0 || id.due_ms < first) return "a deadline before the first one";
+    const absl::StatusOr<uint64_t> deadline = kv::DecodeDeadlineRow(id, value);
+    if (!deadline.ok()) return "an index row that cannot be read";
+    if (id.data_row_key >= data_end_) return nullptr;  // of a lease
+    const auto found = deadlines_.find(std::string(id.data_row_key));
+    if (found != deadlines_.end() && found->second == *deadline) {
+      unindexed_.erase(found->first);
+    } else if (!kv::Expiry{id.due_ms}.HasPassed(applied_.expiry.clock_ms)) {
+      has_leftovers_ = true;
+    }
+    return nullptr;
+  }
+
+  const char* TakeOwner(std::string_view key, std::string_view value) {
+    if (!applied_.expiry.has_owner_rows) return "an owner row that the shard does not know of";
+    const uint64_t id = kv::DecodeOwnerRowKey(key);
+    if (dropped_hashes_.contains(id)) return "the owner row of a dropped hash";
+    const auto found = hashes_.find(id);
+    if (found == hashes_.end()) {
+      has_leftovers_ = true;
+      return unowned_.erase(id) == 0 ? "an owner row without fields" : nullptr;
+    }
+    found->second.has_owner_row = true;
+    return found->second.key == value ? nullptr : "an owner row that names another key";
+  }
+
+  const char* TakeField(std::string_view key, std::string_view value) {
+    const uint64_t id = kv::DecodeFieldRowKey(key).hash;
+    const auto found = hashes_.find(id);
+    if (found == hashes_.end()) {
+      unowned_.try_emplace(id, key);
+      return nullptr;
+    }
+    Hash& hash = found->second;
+    hash.bytes += key.size() + value.size();
+    const uint64_t order = Decoder(value).Varint();
+    return order < hash.head.added && hash.orders.insert(order).second ? nullptr
+                                                                       : "a field out of order";
+  }
+
+  const kv::AppliedState& applied_;
+  const std::string data_end_ = kv::AllDataRowsEnd();
+  const std::string deadlines_begin_ = kv::DeadlineRowKey({});
+  const std::string deadlines_end_ = kv::DeadlineRowsEnd();
+  const std::string dropped_begin_ = kv::DroppedRowKey(0);
+  const std::string owners_begin_ = kv::OwnerRowKey(0);
+  const std::string owners_end_ = kv::OwnerRowsEnd();
+  std::map<std::string, uint64_t> deadlines_;  // of the keys
+  std::set<std::string> unindexed_;            // the keys whose index row is still to come
+  std::set<uint64_t> dropped_hashes_;
+  bool has_leftovers_ = false;
+  std::map<uint64_t, Hash> hashes_;
+  std::map<uint64_t, std::string> unowned_;  // the first field of each hash without a key
+  uint64_t owning_keys_ = 0;
+  uint64_t dropped_ = 0;
+};
+
+}  // namespace
+
+std::string AuditRows(const storage::StateReader& state, ShardId shard) {
+  const absl::StatusOr<kv::AppliedState> applied = kv::LoadApplied(state, shard);
+  // The draft of a split's child still holds its parent's state.
+  if (!applied.ok()) return "";
+  RowAudit audit(*applied);
+  const auto rows = state.NewIterator();
+  for (rows->Seek(kv::AllDataRowsBegin()); rows->Valid(); rows->Next()) {
+    if (const char* const misfit = audit.Take(rows->key(), rows->value())) return misfit;
+  }
+  const char* const misfit = rows->status().ok() ? audit.Finish() : nullptr;
+  return misfit == nullptr ? "" : misfit;
+}
+
+}  // namespace flotilla::simulation::store

@@ -1,0 +1,18 @@
+// Checks that the rows of one replica fit each other, which no caller can see.
+#ifndef FLOTILLA_TESTS_SIMULATION_STORE_ORACLE_ROW_AUDIT_H_
+#define FLOTILLA_TESTS_SIMULATION_STORE_ORACLE_ROW_AUDIT_H_
+
+#include <string>
+
+#include "base/ids.h"
+#include "storage/engine.h"
+
+namespace flotilla::simulation::store {
+
+// Describes the first misfit among keys, deadlines, fields and their counters, or returns an empty
+// text. The rules hold behind every entry.
+std::string AuditRows(const storage::StateReader& state, ShardId shard);
+
+}  // namespace flotilla::simulation::store
+
+#endif  // FLOTILLA_TESTS_SIMULATION_STORE_ORACLE_ROW_AUDIT_H_

@@ -1,0 +1,57 @@
+// What a seed chooses for the store world. Each seed leaves some features and faults out, because a
+// bug that one of them hides then shows, and the others get more of the run (swarm testing).
+#ifndef FLOTILLA_TESTS_SIMULATION_STORE_STORE_OPTIONS_H_
+#define FLOTILLA_TESTS_SIMULATION_STORE_STORE_OPTIONS_H_
+
+#include <chrono>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "tests/simulation/cluster/world/cluster_world_options.h"
+#include "tests/simulation/run_record.h"
+
+namespace flotilla::simulation::store {
+
+enum class Feature {
+  kKeys,  // always on
+  kTtls,
+  kRedis,
+  kScripts,
+  kHttp,
+  kTransactions,
+  kSnapshotReads,
+  kLeases,
+  kWatches,
+  kUsers,
+  kBackups,
+  kSettings,
+  kManyKeys,
+  kScrubbing,
+};
+
+// Every key begins with one of these, and permissions name them.
+inline constexpr const char* kKeyPrefixes[] = {"a/", "b/", "c/"};
+inline constexpr std::chrono::seconds kShortRetentionMax{6};
+
+struct StoreOptions {
+  // The features in `focus` are on, and the others are so less often than usual.
+  static StoreOptions Draw(const RunRequest& request, const std::set<Feature>& focus);
+
+  bool Has(Feature feature) const { return features.contains(feature); }
+
+  std::set<Feature> features;
+  ClusterWorldOptions cluster;
+  // The keys that all callers use, four in each slot.
+  std::vector<std::vector<std::string>> slots;
+  // With kManyKeys, more keys than a page of the reaper. They are only written together.
+  std::vector<std::string> crowd;
+  std::vector<std::string> all_keys;  // ascending
+  // One wall clock at a time is wrong by seconds or days, and no clock drifts.
+  bool has_one_wrong_clock = false;
+  bool has_lagging_leaders = false;
+};
+
+}  // namespace flotilla::simulation::store
+
+#endif  // FLOTILLA_TESTS_SIMULATION_STORE_STORE_OPTIONS_H_
