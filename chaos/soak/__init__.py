@@ -1,0 +1,1 @@
+"""Runs the chaos suite for hours on one cluster whose data ages (docs/soak.md)."""
