@@ -150,7 +150,6 @@ node::Error AuthContext::RefuseAdministration() {
 node::Error AuthContext::RefuseBackup() {
   Check();
   if (guard_ == nullptr || !refusal_.ok()) return refusal_;
-  // A denial is final, so it must not come from a policy that may lack a grant.
   const absl::Status certain = guard_->CheckCertain();
   return certain.ok() ? RefuseAdministration() : node::NotAuthorized(certain);
 }

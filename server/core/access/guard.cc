@@ -45,6 +45,8 @@ absl::Status Guard::Authorize(std::string_view principal, node::Action action,
   if (principal.empty()) return absl::UnavailableError("access control has just been switched on");
   const Account* const account = policy_.Find(principal);
   if (account != nullptr && account->KeysTo(action).Covers(range)) return absl::OkStatus();
+  // A denial is final, so it must not come from a policy that may lack a grant.
+  FLOTILLA_RETURN_IF_ERROR(CheckCertain());
   constexpr size_t kShownBytes = 128;
   audit_.Warning("permission_denied", {{"user", principal},
                                        {"action", NameOf(action)},

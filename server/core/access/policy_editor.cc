@@ -80,9 +80,9 @@ void PolicyEditor::Describe(const std::string& caller, v1::GetAccessResponse& re
 
 void PolicyEditor::Change(const std::string& caller, const v1::ChangeAccessRequest& request,
                           v1::ChangeAccessResponse& response, Done done) {
+  if (!guard_.IsCertain()) return done(CallerUnconfirmed());
   // This early check keeps strangers from costing a hash. ApplyChange has the last word.
   if (absl::Status may = MayChange(guard_.policy(), caller, request); !may.ok()) return done(may);
-  if (!guard_.IsCertain()) return done(CallerUnconfirmed());
   if (request.password().size() > 1024 || request.ByteSizeLong() > 64 << 10) {
     return done(
         absl::InvalidArgumentError("a password has at most 1024 bytes, and a change 64 KiB"));

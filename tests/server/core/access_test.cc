@@ -130,6 +130,7 @@ TEST_F(AccessTest, AnOldPolicyServesOperatorsButNoKeys) {
   EXPECT_EQ(MayWrite(kv::Put{"shop/1"}), absl::StatusCode::kUnavailable);
   EXPECT_FALSE(guard_.AllowsAllKeys("root"));
   EXPECT_TRUE(guard_.Authorize("root", node::Action::kAdministrate, {}).ok());
+  EXPECT_TRUE(absl::IsUnavailable(guard_.Authorize("new", node::Action::kAdministrate, {})));
 }
 
 TEST_F(AccessTest, AnOldPolicyWithAccessControlOffAcceptsNoSession) {
