@@ -87,6 +87,11 @@ void SnapshotReadOpener::Probe() {
 }
 
 std::vector<kv::KeySpan> SnapshotReadOpener::AdmitReaders() {
+  // In a queue that outlasts the deadlines, the oldest readers have no time left to use a snapshot.
+  if (std::exchange(has_reader_expired_, false) && readers_.size() > kMaxReadersPerAttempt) {
+    const auto newest = std::prev(readers_.end(), static_cast<ptrdiff_t>(kMaxReadersPerAttempt));
+    readers_.splice(readers_.begin(), readers_, newest, readers_.end());
+  }
   std::vector<kv::KeySpan> ranges;
   for (Reader& reader : readers_) {
     if (attempt_->views.size() == kMaxReadersPerAttempt) break;
@@ -215,6 +220,7 @@ void SnapshotReadOpener::Tick() {
       expired.splice(expired.end(), readers_, reader);
   }
   for (Reader& reader : expired) {
+    has_reader_expired_ = true;
     std::string why =
         attempt_.has_value() ? "a shard is slow or unreachable" : "other snapshot reads came first";
     if (!last_failure_.ok()) why = "no snapshot could be taken: " + last_failure_.message;

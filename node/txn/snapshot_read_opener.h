@@ -71,6 +71,7 @@ class SnapshotReadOpener {
   std::list<Reader> readers_;
   std::optional<Attempt> attempt_;
   bool is_resting_ = false;
+  bool has_reader_expired_ = false;  // since readers were last admitted
   StepTimes times_;  // of the probes and releases
   Error last_failure_;
   Lifetime lifetime_;

@@ -68,6 +68,8 @@ inline constexpr RegressionSeed kClusterRegressions[] = {
 };
 
 inline constexpr RegressionSeed kStoreRegressions[] = {
+    {1798638200473, "under overload, each snapshot went to a reader whose time had run out"},
+    {1798638199473, "a node with an old policy denied a new administrator a backup"},
     {1798636533639, "the oracle did not allow for an entry that a cut had delayed"},
     {1798636531629, "the oracle missed the entries of a voter that two repairs had left alone"},
     {55, "switching access control on read only the first page of the nodes that know the users"},

@@ -289,6 +289,25 @@ TEST_F(NodeTransactions, SnapshotsWaitForASlowShard) {
   Stop();
 }
 
+TEST_F(NodeTransactions, UnderOverloadSnapshotsGoToReadersThatHaveTimeLeft) {
+  constexpr Duration kTimeout = std::chrono::seconds(5);
+  ApplySlowly(rig_.LeaderOf(ShardId(2)), std::chrono::milliseconds(100));
+  const MonoTime overloaded = Now() + 2 * kTimeout;
+  int in_time = 0;
+  while (Now() < overloaded + kTimeout) {
+    rig_.node(1)->Read({.context = {.deadline = Now() + kTimeout},
+                        .read = {.operation = kv::OpenSnapshot{{{"", ""}}}}},
+                       [&, sent = Now()](const ReadReply& reply) {
+                         if (reply.error.ok() && sent > overloaded && Now() < sent + kTimeout / 2)
+                           ++in_time;
+                       });
+    Pass(std::chrono::milliseconds(10));
+  }
+  EXPECT_GT(in_time, 0);
+  Pass(2 * kTimeout);
+  Stop();
+}
+
 TEST_F(NodeTransactions, TransactionsLearnToWaitForASlowShard) {
   ApplySlowly(rig_.LeaderOf(ShardId(2)), std::chrono::milliseconds(1200));
   StartCaller(kv::Increment{KeyIn(1, 1)});
