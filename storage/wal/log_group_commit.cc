@@ -75,8 +75,8 @@ GroupCommitLog::GroupCommitLog(const LogOptions& options, Disk& disk, Clock& clo
   // lost there. It rides along with the first batch, which can release that segment at the
   // earliest.
   for (auto& [id, group] : groups_) {
-    const bool only_in_a_index_record = group.state_lsn().is_none();
-    if (group.suspect() || only_in_a_index_record) WriteRewrite(id, {}, group, writer_.queue());
+    const bool only_in_index_record = group.state_lsn().is_none();
+    if (group.suspect() || only_in_index_record) WriteRewrite(id, {}, group, writer_.queue());
   }
   // A crash may have come between the record that superseded a segment and the batch that declares
   // it unneeded. An idle node writes no other batch, so one leaves with the first Submit.

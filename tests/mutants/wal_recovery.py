@@ -127,5 +127,5 @@ MUTANTS = [
                    ".sequence = group.sequence(),\n",
                    ".sequence = group.sequence() - group.sequence() % 2,\n"),
         ),
-        expected=("persistence", "leader completeness", "stopped itself", "suspect")),
+        expected=("log audit",)),
 ]

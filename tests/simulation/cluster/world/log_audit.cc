@@ -35,6 +35,10 @@ void LogAudit::OnBatch(const storage::BatchView& batch, std::string_view bytes,
   for (uint32_t i = 0; i < batch.header.item_count; ++i) {
     const absl::StatusOr<storage::Item> item = storage::DecodeItem(bytes, in);
     if (!item.ok()) return record_.Fail("log audit: " + item.status().ToString());
+    for (const storage::IndexLine& line : item->index_record) {
+      if (line.sequence != groups_[line.group].sequence.value_or(line.sequence))
+        return Fail(line.group, "the index record does not name its newest item");
+    }
     if (item->header.kind == storage::ItemKind::kIndexRecord) continue;
     Group& group = groups_[item->header.group];
     if (const std::string changed = WhatChanges(*item, group); !changed.empty()) {
@@ -45,6 +49,7 @@ void LogAudit::OnBatch(const storage::BatchView& batch, std::string_view bytes,
       record_.Mark("check.rewritten_entries");
     }
     Apply(*item, segment, group);
+    group.sequence = item->header.sequence;
   }
   const storage::SegmentNumber first = batch.header.first_segment;
   for (const auto& [id, group] : groups_) {

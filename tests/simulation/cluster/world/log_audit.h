@@ -41,6 +41,7 @@ class LogAudit {
     storage::SegmentNumber state_segment;
     std::optional<raft::HardState> hard_state;  // newer than that in `state`
     std::optional<LogIndex> last_index;
+    std::optional<uint64_t> sequence;
     std::deque<WrittenEntry> entries;  // the end of the group's log
   };
 
