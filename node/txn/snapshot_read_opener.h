@@ -72,7 +72,7 @@ class SnapshotReadOpener {
   std::optional<Attempt> attempt_;
   bool is_resting_ = false;
   bool has_reader_expired_ = false;  // since readers were last admitted
-  StepTimes times_;  // of the probes and releases
+  StepTimes times_;                  // of the probes and releases
   Error last_failure_;
   Lifetime lifetime_;
 };

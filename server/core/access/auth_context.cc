@@ -91,7 +91,7 @@ bool AuthContext::Authenticate() {
   } else if (password_is_right_) {
     Accept(credentials_.user, WallTime::max());
   } else {
-    Reject(kWrong);
+    RejectUnknown(kWrong);
   }
   return true;
 }
@@ -102,12 +102,15 @@ std::string AuthContext::PasswordHash() const {
 }
 
 void AuthContext::Accept(const std::string& user, WallTime until) {
-  const bool has_expired = guard_->clock().WallNow() >= until;
-  if (has_expired || guard_->policy().Find(user) == nullptr) {
-    if (credentials_.secret.has_value()) return Reject(kWrong);
-    return Reject(has_expired ? "the client certificate has expired; flotilla cert client renews it"
-                              : "the client certificate names no user of this cluster; flotilla "
-                                "user add creates one");
+  const bool has_secret = credentials_.secret.has_value();
+  if (guard_->clock().WallNow() >= until) {
+    return Reject(
+        has_secret ? kWrong : "the client certificate has expired; flotilla cert client renews it");
+  }
+  if (guard_->policy().Find(user) == nullptr) {
+    return RejectUnknown(has_secret ? kWrong
+                                    : "the client certificate names no user of this cluster; "
+                                      "flotilla user add creates one");
   }
   if (auto too_many = guard_->QuotaOf(user).Connect(credentials_.address))
     return RefuseUntilNextCheck(*std::move(too_many));
@@ -123,6 +126,13 @@ void AuthContext::Reject(const char* why) {
   guard_->audit().Warning(
       "authentication_failed",
       {{"user", named.substr(0, kNameBytesMax)}, {"address", credentials_.address}, {"why", why}});
+}
+
+// The user, password or token may be newer than an unconfirmed policy, so a retry may succeed.
+void AuthContext::RejectUnknown(const char* why) {
+  Reject(why);
+  if (!refusal_.ok() && !guard_->IsCertain())
+    RefuseUntilNextCheck(node::NotAuthorized(guard_->CheckCertain()));
 }
 
 void AuthContext::RefuseUntilNextCheck(node::Error why) {

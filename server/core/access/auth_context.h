@@ -67,6 +67,7 @@ class AuthContext final : public SessionSeal, public std::enable_shared_from_thi
   std::string PasswordHash() const;
   void Accept(const std::string& user, WallTime until);
   void Reject(const char* why);
+  void RejectUnknown(const char* why);
   void RefuseUntilNextCheck(node::Error why);
   void ReleaseConnection();
 

@@ -133,6 +133,20 @@ TEST_F(AccessTest, AnOldPolicyServesOperatorsButNoKeys) {
   EXPECT_TRUE(absl::IsUnavailable(guard_.Authorize("new", node::Action::kAdministrate, {})));
 }
 
+TEST_F(AccessTest, OnlyAConfirmedPolicyRejectsUnknownCredentialsForGood) {
+  AuthContext by_token(&guard_, {.secret = "new"});
+  AuthContext by_certificate(&guard_,
+                             {.certified_user = "new", .certified_until = WallTime::max()});
+  for (AuthContext* auth : {&by_token, &by_certificate}) {
+    time_ += seconds(1);
+    auth->Check();
+    EXPECT_EQ(auth->refusal().reason, node::Reason::kNotReady);
+    guard_.Confirm(Now());
+    auth->Check();
+    EXPECT_EQ(auth->refusal().reason, node::Reason::kUnauthenticated);
+  }
+}
+
 TEST_F(AccessTest, AnOldPolicyWithAccessControlOffAcceptsNoSession) {
   ASSERT_EQ(Change(Request(v1::ACCESS_CHANGE_DISABLE)), absl::OkStatus());
   AuthContext anybody(&guard_, {});
