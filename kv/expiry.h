@@ -59,6 +59,11 @@ struct Expiry {
   }
 };
 
+// 0 stands for no deadline.
+inline uint64_t EarlierDeadline(uint64_t a_ms, uint64_t b_ms) {
+  return a_ms == 0 || b_ms == 0 ? std::max(a_ms, b_ms) : std::min(a_ms, b_ms);
+}
+
 // The last entry that has moved a shard's clock, from which an outage counts. It is empty without
 // deadlines, and below cluster version 3.
 struct LastTick {
@@ -70,10 +75,14 @@ struct LastTick {
   friend bool operator==(const LastTick&, const LastTick&) = default;
 };
 
+// A key is gone at its deadline, but a lease ends only when it is reaped. So leases have their own
+// index, where no backlog of keys delays them. Below cluster version 4 they use that of the keys.
+enum class DeadlineIndex : uint8_t { kKeys, kLeases };
+
 // A shard's clock, and what it knows about the rows that it must reap.
 struct ExpiryState {
   uint64_t clock_ms = 0;           // it runs only while there is a deadline
-  uint64_t first_deadline_ms = 0;  // no row of the deadline index is due earlier; 0: there is none
+  uint64_t first_deadline_ms = 0;  // no row of the keys' index is due earlier; 0: there is none
   // Below cluster version 3, the number of keys with a deadline or with fields. From then on it
   // stays as it is until every hash has an owner row, and then it is 0. Puts read unless it is 0.
   uint64_t owning_keys = 0;
@@ -85,18 +94,25 @@ struct ExpiryState {
   bool has_owner_rows = false;
   // The search for leftovers must reach its end this many more times (kv/rows/leftovers.h).
   uint8_t passes_left = 0;
-  // Each lease has a row in the deadline index, and so keeps the clock running.
+  // Each lease has a row in a deadline index, and so keeps the clock running.
   uint64_t leases = 0;
+  uint64_t first_lease_deadline_ms = 0;  // like first_deadline_ms, for the leases' index
 
   // A pass that is under way may already have passed the new leftover, so a whole one must follow.
   void ExpectLeftovers() { passes_left = 2; }
-  // Call this for each new row of the deadline index.
-  void NoteDue(uint64_t due_ms) {
-    if (!HasDeadlines() || due_ms < first_deadline_ms) first_deadline_ms = due_ms;
+  uint64_t& FirstDeadlineIn(DeadlineIndex index) {
+    return index == DeadlineIndex::kKeys ? first_deadline_ms : first_lease_deadline_ms;
+  }
+  // Call this for each new row of a deadline index.
+  void NoteDue(uint64_t due_ms, DeadlineIndex index = DeadlineIndex::kKeys) {
+    FirstDeadlineIn(index) = EarlierDeadline(FirstDeadlineIn(index), due_ms);
+  }
+  uint64_t FirstDeadline() const {
+    return EarlierDeadline(first_deadline_ms, first_lease_deadline_ms);
   }
   bool MayHaveHashes() const { return owning_keys > 0 || has_owner_rows; }
-  bool HasDeadlines() const { return first_deadline_ms != 0; }
-  bool HasExpiredRows() const { return HasDeadlines() && clock_ms > first_deadline_ms; }
+  bool HasDeadlines() const { return FirstDeadline() != 0; }
+  bool HasExpiredRows() const { return HasDeadlines() && clock_ms > FirstDeadline(); }
   bool HasDroppedFields() const { return dropped_begin < dropped_end; }
   friend bool operator==(const ExpiryState&, const ExpiryState&) = default;
 };

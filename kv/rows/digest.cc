@@ -92,6 +92,8 @@ std::string DescribeRowKey(std::string_view row_key) {
   if (AreOfOneKind(row_key, SavedChangeRowKey({}, 0))) return "saved changes";
   if (AreOfOneKind(row_key, LeaseUsageRowKey(std::nullopt))) return "usage of leases";
   if (AreOfOneKind(row_key, DeadlineRowKey({}))) return "deadlines";
+  if (AreOfOneKind(row_key, DeadlineRowKey({.index = DeadlineIndex::kLeases})))
+    return "deadlines of leases";
   if (AreOfOneKind(row_key, FieldRowKey({}))) return "hash fields";
   if (AreOfOneKind(row_key, DroppedRowKey(0))) return "dropped hashes";
   if (AreOfOneKind(row_key, OwnerRowKey(0))) return "owners of hashes";

@@ -53,8 +53,21 @@ void WriteLease(const CommandScope& scope, const Lease& lease) {
 // Writes the lease together with an index row at its deadline, or `delay_ms` after it.
 void WriteLeaseAndIndexRow(const CommandScope& scope, Lease lease, uint64_t delay_ms = 0) {
   lease.due_ms = lease.expiry.deadline_ms + delay_ms;
-  scope.rows.Put(DeadlineRowKey({lease.due_ms, LeaseRowKey(lease.id)}), "");
+  const DeadlineIndex index =
+      lease.user.has_value() || scope.cluster_version >= kVersionWithLeaseIndex
+          ? DeadlineIndex::kLeases
+          : DeadlineIndex::kKeys;
+  scope.rows.Put(DeadlineRowKey({lease.due_ms, LeaseRowKey(lease.id), index}), "");
+  scope.expiry.NoteDue(lease.due_ms, index);
   WriteLease(scope, lease);
+}
+
+// A lease from before cluster version 4, which has no user, may have its row in either index.
+void DeleteIndexRow(const CommandScope& scope, const Lease& lease) {
+  const std::string row_key = LeaseRowKey(lease.id);
+  if (!lease.user.has_value()) scope.rows.Delete(DeadlineRowKey({lease.due_ms, row_key}));
+  if (scope.expiry.first_lease_deadline_ms != 0)
+    scope.rows.Delete(DeadlineRowKey({lease.due_ms, row_key, DeadlineIndex::kLeases}));
 }
 
 absl::StatusOr<KeyList> ReadKeyList(const RowSource& rows, const LeaseId& id) {
@@ -245,7 +258,6 @@ absl::StatusOr<std::optional<LeaseId>> CreateLease(const CommandScope& scope, sh
   if (!has_room) return std::nullopt;
   lease.id = {slot, ++scope.revision};
   WriteLeaseAndIndexRow(scope, lease);
-  scope.expiry.NoteDue(lease.expiry.deadline_ms);
   ++scope.expiry.leases;
   return lease.id;
 }
@@ -311,7 +323,7 @@ absl::StatusOr<uint64_t> EndLease(const CommandScope& scope, const Lease& lease,
   for (const std::string& key : keys) {
     FLOTILLA_RETURN_IF_ERROR(key_rows.Delete(key, /*kept_hash=*/0, how).status());
   }
-  scope.rows.Delete(DeadlineRowKey({lease.due_ms, LeaseRowKey(lease.id)}));
+  DeleteIndexRow(scope, lease);
   scope.rows.Delete(LeaseRowKey(lease.id));
   FLOTILLA_CHECK_GT(scope.expiry.leases, uint64_t{0});
   --scope.expiry.leases;

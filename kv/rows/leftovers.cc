@@ -56,7 +56,7 @@ class LeftoverSearch {
       if (stopped_) return absl::OkStatus();
       expiry_.owning_keys = 0;
     }
-    if (expiry_.HasDeadlines()) {
+    if (expiry_.first_deadline_ms != 0) {
       FLOTILLA_RETURN_IF_ERROR(CheckRange(DeadlineRowKey({.due_ms = expiry_.first_deadline_ms}),
                                           DeadlineRowsEnd(), &LeftoverSearch::CheckDeadline));
     }

@@ -18,6 +18,9 @@ namespace flotilla::kv {
 
 namespace {
 
+// Leases come first, because an entry's budget may not suffice for both.
+constexpr DeadlineIndex kDeadlineIndexes[] = {DeadlineIndex::kLeases, DeadlineIndex::kKeys};
+
 LockHolder LockOnRow(const CommandScope& scope, std::string_view row_key) {
   if (scope.locks == nullptr || row_key >= DataRowsEnd(0)) return kNoLockHolder;
   const std::string key(UserKey(row_key));
@@ -63,15 +66,17 @@ absl::StatusOr<uint64_t> ReapDueRow(const CommandScope& scope, const std::string
   return deadline;
 }
 
-absl::Status ReapKeys(const CommandScope& scope, uint32_t rows) {
+absl::Status ReapIndex(const CommandScope& scope, DeadlineIndex index, uint32_t rows) {
   ExpiryState& expiry = scope.expiry;
+  uint64_t& first_ms = expiry.FirstDeadlineIn(index);
+  if (!Expiry{first_ms}.HasPassed(expiry.clock_ms)) return absl::OkStatus();
   std::vector<std::pair<std::string, std::string>> due;
   uint64_t next_due = 0;
   const auto visit = [&](std::string_view index_key, std::string_view value) {
-    const auto [due_ms, row_key] = DecodeDeadlineRowKey(index_key);
-    const bool ends = due.size() == rows || !Expiry{due_ms}.HasPassed(expiry.clock_ms);
-    if (ends || IsSkippedByPage(scope, row_key)) {
-      if (next_due == 0) next_due = due_ms;
+    const DeadlineRowId id = DecodeDeadlineRowKey(index_key);
+    const bool ends = due.size() == rows || !Expiry{id.due_ms}.HasPassed(expiry.clock_ms);
+    if (ends || IsSkippedByPage(scope, id.data_row_key)) {
+      if (next_due == 0) next_due = id.due_ms;
       return !ends;
     }
     due.emplace_back(index_key, value);
@@ -79,15 +84,15 @@ absl::Status ReapKeys(const CommandScope& scope, uint32_t rows) {
   };
   // Starting at the first deadline passes over the engine's tombstones of earlier pages.
   FLOTILLA_RETURN_IF_ERROR(scope.rows.Walk(scope.engine,
-                                           DeadlineRowKey({.due_ms = expiry.first_deadline_ms}),
-                                           DeadlineRowsEnd(), visit));
+                                           DeadlineRowKey({.due_ms = first_ms, .index = index}),
+                                           DeadlineRowsEnd(index), visit));
   for (const auto& [index_key, value] : due) {
     if (scope.budget.IsSpent()) return absl::OkStatus();
     FLOTILLA_ASSIGN_OR_RETURN(const uint64_t moved_to,
                               ReapDueRow(scope.AsNewCommand(), index_key, value));
-    if (moved_to != 0 && (next_due == 0 || moved_to < next_due)) next_due = moved_to;
+    next_due = EarlierDeadline(next_due, moved_to);
   }
-  expiry.first_deadline_ms = next_due;
+  first_ms = next_due;
   return absl::OkStatus();
 }
 
@@ -125,7 +130,8 @@ absl::Status ReapFields(const CommandScope& scope, uint32_t& rows_left) {
 }  // namespace
 
 absl::Status ReapRows(const CommandScope& scope, uint32_t rows) {
-  if (scope.expiry.HasExpiredRows()) FLOTILLA_RETURN_IF_ERROR(ReapKeys(scope, rows));
+  for (const DeadlineIndex index : kDeadlineIndexes)
+    FLOTILLA_RETURN_IF_ERROR(ReapIndex(scope, index, rows));
   while (scope.expiry.HasDroppedFields() && rows > 0 && !scope.budget.IsSpent()) {
     FLOTILLA_RETURN_IF_ERROR(ReapFields(scope, rows));
   }
@@ -133,16 +139,18 @@ absl::Status ReapRows(const CommandScope& scope, uint32_t rows) {
 }
 
 absl::Status FindFirstDeadline(const CommandScope& scope) {
-  ExpiryState& expiry = scope.expiry;
-  if (!expiry.HasDeadlines() || expiry.HasExpiredRows()) return absl::OkStatus();
-  const std::string from = DeadlineRowKey({.due_ms = expiry.first_deadline_ms});
-  expiry.first_deadline_ms = 0;
-  scope.budget.SpendOnWalk();
-  const auto visit = [&expiry](std::string_view row_key, std::string_view) {
-    expiry.first_deadline_ms = DecodeDeadlineRowKey(row_key).due_ms;
-    return false;
-  };
-  return scope.rows.Walk(scope.engine, from, DeadlineRowsEnd(), visit);
+  for (const DeadlineIndex index : kDeadlineIndexes) {
+    uint64_t& first_ms = scope.expiry.FirstDeadlineIn(index);
+    if (first_ms == 0 || Expiry{first_ms}.HasPassed(scope.expiry.clock_ms)) continue;
+    const std::string from = DeadlineRowKey({.due_ms = std::exchange(first_ms, 0), .index = index});
+    scope.budget.SpendOnWalk();
+    const auto visit = [&first_ms](std::string_view row_key, std::string_view) {
+      first_ms = DecodeDeadlineRowKey(row_key).due_ms;
+      return false;
+    };
+    FLOTILLA_RETURN_IF_ERROR(scope.rows.Walk(scope.engine, from, DeadlineRowsEnd(index), visit));
+  }
+  return absl::OkStatus();
 }
 
 }  // namespace flotilla::kv

@@ -9,10 +9,10 @@
 
 namespace flotilla::kv {
 
-// Works through up to `rows` due rows of the deadline index, and as many fields.
+// Works through up to `rows` due rows of each deadline index, and as many fields.
 absl::Status ReapRows(const CommandScope& scope, uint32_t rows);
 
-// Brings ExpiryState::first_deadline_ms up to date. A deadline that was removed would otherwise
+// Brings ExpiryState::FirstDeadline() up to date. A deadline that was removed would otherwise
 // keep the shard ticking, and waiting for clocks after an outage, until its time had come.
 absl::Status FindFirstDeadline(const CommandScope& scope);
 

@@ -23,8 +23,9 @@ constexpr uint8_t kAppliedRowWithLastTick = 4;
 constexpr uint8_t kAppliedRowWithLeftovers = 5;
 constexpr uint8_t kAppliedRowWithHistory = 6;
 constexpr uint8_t kAppliedRowWithTxns = 7;
+constexpr uint8_t kAppliedRowWithLeaseIndex = 8;
 constexpr RecordFormat kAppliedFormat{static_cast<uint8_t>(Format::kAppliedRow),
-                                      kAppliedRowWithTxns, kAppliedName};
+                                      kAppliedRowWithLeaseIndex, kAppliedName};
 constexpr RecordFormat kShardFormat{static_cast<uint8_t>(Format::kShardRow), kShardRowWithRestore,
                                     kShardName};
 
@@ -39,7 +40,7 @@ absl::StatusOr<std::string> ReadRow(const storage::StateReader& state, const std
   return *std::move(row);
 }
 
-void AppliedRowFields(auto& state, auto& codec) {
+void AppliedRowFields(auto& state, bool& has_txns, auto& codec) {
   codec(state.index, state.term);
   codec.Unsigned(state.log_time);
   codec.Unsigned(state.session_time);
@@ -59,6 +60,11 @@ void AppliedRowFields(auto& state, auto& codec) {
   if (!codec.Since(kAppliedRowWithHistory)) return;
   auto& history = state.history;
   codec(expiry.leases, history.floor, history.newest, history.bytes, history.ranges);
+  if (codec.Since(kAppliedRowWithLeaseIndex)) {
+    codec(has_txns, expiry.first_lease_deadline_ms);
+  } else {
+    has_txns = codec.Since(kAppliedRowWithTxns);
+  }
 }
 
 void ShardRowFields(auto& state, auto& encoded_configuration, auto& codec) {
@@ -81,14 +87,18 @@ std::string EncodeAppliedRow(const AppliedState& state) {
     version = kAppliedRowWithLeftovers;
   }
   if (state.expiry.leases > 0 || state.history != HistoryState()) version = kAppliedRowWithHistory;
-  if (!state.txns.empty()) version = kAppliedRowWithTxns;
-  return kAppliedFormat.Write(version, [&](FieldWriter& codec) { AppliedRowFields(state, codec); });
+  bool has_txns = !state.txns.empty();
+  if (has_txns) version = kAppliedRowWithTxns;
+  if (state.expiry.first_lease_deadline_ms != 0) version = kAppliedRowWithLeaseIndex;
+  return kAppliedFormat.Write(
+      version, [&](FieldWriter& codec) { AppliedRowFields(state, has_txns, codec); });
 }
 
 absl::Status DecodeAppliedRow(std::string_view row, AppliedState* state, bool* has_txns) {
   return kAppliedFormat.Read(row, [&](FieldReader& codec) {
-    AppliedRowFields(*state, codec);
-    if (has_txns != nullptr) *has_txns = codec.Since(kAppliedRowWithTxns);
+    bool row_has_txns = false;
+    AppliedRowFields(*state, row_has_txns, codec);
+    if (has_txns != nullptr) *has_txns = row_has_txns;
   });
 }
 

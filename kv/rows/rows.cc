@@ -19,6 +19,7 @@ constexpr char kDeadlinePrefix = 0x14;
 constexpr char kFieldPrefix = 0x15;
 constexpr char kDroppedPrefix = 0x16;
 constexpr char kOwnerPrefix = 0x17;
+constexpr char kLeaseDeadlinePrefix = 0x1b;
 constexpr size_t kDataPrefixBytes = 1 + sizeof(uint32_t);
 
 constexpr std::string_view kDataRowName = "data row";
@@ -33,6 +34,10 @@ std::string DataRowsBegin(uint32_t keyspace) {
   std::string out(1, kDataPrefix);
   PutOrdered32(out, keyspace);
   return out;
+}
+
+char PrefixOf(DeadlineIndex index) {
+  return index == DeadlineIndex::kKeys ? kDeadlinePrefix : kLeaseDeadlinePrefix;
 }
 
 }  // namespace
@@ -102,17 +107,22 @@ absl::StatusOr<DataRow> DecodeDataRow(std::string_view bytes) {
 std::string DeadlineRowKey(const DeadlineRowId& id) {
   std::string out;
   out.reserve(1 + sizeof(id.due_ms) + id.data_row_key.size());
-  out.push_back(kDeadlinePrefix);
+  out.push_back(PrefixOf(id.index));
   PutOrdered64(out, id.due_ms);
   out.append(id.data_row_key);
   return out;
 }
 
-std::string DeadlineRowsEnd() { return std::string(1, kDeadlinePrefix + 1); }
+std::string DeadlineRowsEnd(DeadlineIndex index) {
+  return std::string(1, static_cast<char>(PrefixOf(index) + 1));
+}
 
 DeadlineRowId DecodeDeadlineRowKey(std::string_view row_key) {
   Decoder in(row_key.substr(1));
-  return {.due_ms = in.Ordered64(), .data_row_key = in.rest()};
+  return {
+      .due_ms = in.Ordered64(),
+      .data_row_key = in.rest(),
+      .index = row_key.front() == kDeadlinePrefix ? DeadlineIndex::kKeys : DeadlineIndex::kLeases};
 }
 
 std::string EncodeDeadlineRow(const DeadlineRowId& id, uint64_t deadline_ms) {

@@ -9,13 +9,14 @@
 //   0x10 keyspace key                         DataRow
 //   0x12 number slot ['k']                    a lease, and the list of its keys (leases.h)
 //   0x13 revision                             a change to a watched key (history_rows.h)
-//   0x14 due-time row-key                     the deadline index, for data rows and leases
+//   0x14 due-time row-key                     the deadline index of keys
 //   0x15 hash checksum field                  a field of a hash
 //   0x16 number                               where the fields of a dropped hash go on
 //   0x17 hash                                 the owner row: the key of the hash's data row
 //   0x18 from to                              a range whose changes are recorded (history_rows.h)
 //   0x19 ['u' user]                           what the leases of all users, or of one, take
 //   0x1a range-start number                   a change that a range has saved (kept_ranges.h)
+//   0x1b due-time row-key                     the deadline index of leases
 //
 // Numbers in keys are big-endian, so that rows are in the order of the numbers, and the rows of a
 // keyspace in the order of the users' keys: a range scan is one iterator.
@@ -82,9 +83,10 @@ absl::StatusOr<DataRow> DecodeDataRow(std::string_view bytes);
 struct DeadlineRowId {
   uint64_t due_ms = 0;
   std::string_view data_row_key;
+  DeadlineIndex index = DeadlineIndex::kKeys;
 };
 std::string DeadlineRowKey(const DeadlineRowId& id);
-std::string DeadlineRowsEnd();
+std::string DeadlineRowsEnd(DeadlineIndex index = DeadlineIndex::kKeys);
 DeadlineRowId DecodeDeadlineRowKey(std::string_view row_key);
 // The row's value names the deadline for which it was written.
 std::string EncodeDeadlineRow(const DeadlineRowId& id, uint64_t deadline_ms);

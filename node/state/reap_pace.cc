@@ -53,7 +53,7 @@ void ReapPace::EndPage(uint64_t leftovers) {
 kv::Reap ReapPace::BeginPage(MonoTime now, const kv::AppliedState& applied,
                              uint64_t fields_written) {
   const kv::ExpiryState& expiry = applied.expiry;
-  const bool keys_left = expiry.HasDeadlines() && expiry.first_deadline_ms < expiry_.clock_ms;
+  const bool keys_left = expiry.HasDeadlines() && expiry.FirstDeadline() < expiry_.clock_ms;
   const bool fields_left = expiry.dropped_begin < expiry_.dropped_end;
   // After a long pause, such as under another leader, the counts say nothing about the load.
   const bool follows = backlog_rows_ > 0 && now < earliest_ + 2 * kv::kLongestTick;
@@ -73,7 +73,7 @@ kv::Reap ReapPace::BeginPage(MonoTime now, const kv::AppliedState& applied,
   }
   // An expired key under a stuck lock keeps a page due, however little there is to reap.
   const bool is_stuck = keys_left && !fields_left && applied.txns.HasLocks() &&
-                        expiry.first_deadline_ms == expiry_.first_deadline_ms &&
+                        expiry.FirstDeadline() == expiry_.FirstDeadline() &&
                         backlog_rows_ == kMostBacklogRows;
   earliest_ = now + (is_stuck ? kBetweenStuckReaps : kBetweenReaps);
   revision_ = applied.revision;

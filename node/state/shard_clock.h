@@ -42,7 +42,7 @@ class ShardClock {
     if (!expiry.HasDeadlines()) return std::nullopt;
     if (outage_max_ > Duration::zero()) return earliest;
     const uint64_t wait =
-        std::min(expiry.first_deadline_ms + 1 - expiry.clock_ms, Millis(kv::kLongestTick));
+        std::min(expiry.FirstDeadline() + 1 - expiry.clock_ms, Millis(kv::kLongestTick));
     // Other entries serve as ticks, but only a reap notices that the last deadline was removed.
     FLOTILLA_LIMIT(Duration, kBetweenReapsMax, 10s, 1s);
     return std::clamp(counted_until_ + std::chrono::milliseconds(wait), earliest,

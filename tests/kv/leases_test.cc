@@ -21,8 +21,9 @@ class Leases : public testing::Test {
     return {sharding::SlotOf(key), shard_.Do(GrantLease{key, ttl_ms}).version};
   }
   // Moves the shard's clock, and reaps what is due.
-  void Pass(uint64_t ms) {
-    const Elapsed elapsed{.measured_ms = ms, .majority = MajorityTime()};
+  void Pass(uint64_t ms, uint32_t version = 3) {
+    const Elapsed elapsed{
+        .measured_ms = ms, .majority = MajorityTime(), .cluster_version = version};
     const Command reap{.operation = Reap{.rows = 100, .checks = 100}};
     ASSERT_TRUE(shard_.TryApply({shard_.MakeEntry({reap}, elapsed)}).ok());
   }
@@ -61,6 +62,33 @@ TEST_F(Leases, ALeaseLastsItsTtlFromTheLastRenewalAndNeverReturns) {
   EXPECT_EQ(Code(LeasePut{lease, "{t}k", "v"}), ResultCode::kLeaseNotFound);
   EXPECT_EQ(Code(Lock{lease, "{t}k"}), ResultCode::kLeaseNotFound);
   EXPECT_EQ(Code(RevokeLease{lease}), ResultCode::kNotFound);
+  EXPECT_FALSE(shard_.applied().expiry.HasDeadlines());
+}
+
+TEST_F(Leases, ABacklogOfExpiredKeysDoesNotDelayALease) {
+  const LeaseId older = Grant();
+  shard_.UseVersion4();
+  Pass(900, 4);
+  shard_.Do(RenewLease{older});
+  Pass(200, 4);  // moves its row to the index of leases
+  const LeaseId newer = Grant();
+  for (int i = 0; i < 500; ++i) shard_.Do(Put{absl::StrCat("k", i), "v", 10});
+  shard_.Restart();
+  Pass(1001, 4);
+  EXPECT_TRUE(shard_.applied().expiry.HasExpiredRows());
+  EXPECT_EQ(Code(RenewLease{older}), ResultCode::kLeaseNotFound);
+  EXPECT_EQ(Code(RenewLease{newer}), ResultCode::kLeaseNotFound);
+}
+
+TEST_F(Leases, ARevokedLeaseLeavesNoRowInEitherIndex) {
+  const LeaseId unmoved = Grant("{t}", 5000);
+  const LeaseId moved = Grant();
+  shard_.UseVersion4();
+  Pass(900, 4);
+  shard_.Do(RenewLease{moved});
+  Pass(200, 4);
+  for (const LeaseId& lease : {unmoved, moved, Grant()}) shard_.Do(RevokeLease{lease});
+  Pass(1, 4);
   EXPECT_FALSE(shard_.applied().expiry.HasDeadlines());
 }
 

@@ -83,9 +83,9 @@ MUTANTS = [
            ("impossible", "loss unnoticed", "expires early")),
     mutant("leases_do_not_run_the_clock", "A shard's clock stops with its last expiring key.",
            "kv/rows/reaper.cc",
-           "    expiry.first_deadline_ms = DecodeDeadlineRowKey(row_key).due_ms;\n",
+           "      first_ms = DecodeDeadlineRowKey(row_key).due_ms;\n",
            "    if (IsLeaseRowKey(DecodeDeadlineRowKey(row_key).data_row_key)) return true;\n"
-           "    expiry.first_deadline_ms = DecodeDeadlineRowKey(row_key).due_ms;\n", LATE),
+           "      first_ms = DecodeDeadlineRowKey(row_key).due_ms;\n", LATE),
     mutant("loss_counts_from_the_answer", "The library counts a lease's time from the answer.",
            "client/coordination/lease_keeper.cc", "lease_.granted_at = sent_at;",
            "lease_.granted_at = std::max(sent_at, clock_.Now());", ("loss unnoticed",)),

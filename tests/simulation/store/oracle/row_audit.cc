@@ -21,6 +21,7 @@ class RowAudit {
   // Takes the rows in their order. Each of these returns the misfit, or null.
   const char* Take(std::string_view key, std::string_view value) {
     if (key < data_end_) return TakeKey(key, value);
+    if (key.front() == lease_deadlines_begin_.front()) return TakeDeadline(key, value);
     // These are the rows of leases and watches.
     if (key < deadlines_begin_ || key >= owners_end_) return nullptr;
     if (key < deadlines_end_) return TakeDeadline(key, value);
@@ -83,7 +84,7 @@ class RowAudit {
 
   const char* TakeDeadline(std::string_view key, std::string_view value) {
     const kv::DeadlineRowId id = kv::DecodeDeadlineRowKey(key);
-    const uint64_t first = applied_.expiry.first_deadline_ms;
+    const uint64_t first = kv::ExpiryState(applied_.expiry).FirstDeadlineIn(id.index);
     if (first == 0 || id.due_ms < first) return "a deadline before the first one";
     const absl::StatusOr<uint64_t> deadline = kv::DecodeDeadlineRow(id, value);
     if (!deadline.ok()) return "an index row that cannot be read";
@@ -128,6 +129,8 @@ class RowAudit {
   const std::string data_end_ = kv::AllDataRowsEnd();
   const std::string deadlines_begin_ = kv::DeadlineRowKey({});
   const std::string deadlines_end_ = kv::DeadlineRowsEnd();
+  const std::string lease_deadlines_begin_ =
+      kv::DeadlineRowKey({.index = kv::DeadlineIndex::kLeases});
   const std::string dropped_begin_ = kv::DroppedRowKey(0);
   const std::string owners_begin_ = kv::OwnerRowKey(0);
   const std::string owners_end_ = kv::OwnerRowsEnd();
