@@ -8,6 +8,10 @@
 #ifndef FLOTILLA_NODE_API_RETRY_POLICY_H_
 #define FLOTILLA_NODE_API_RETRY_POLICY_H_
 
+#include <algorithm>
+#include <cstdint>
+
+#include "base/backoff.h"
 #include "node/api/reason.h"
 #include "node/api/request.h"
 
@@ -52,6 +56,11 @@ constexpr bool Allows(const RetryPolicy& policy, Recovery recovery) {
 inline bool MayRetry(const Error& error, const RetryPolicy& policy) {
   if (error.outcome != Outcome::kNotApplied && !policy.is_idempotent) return false;
   return Allows(policy, FactsOf(error.reason).recovery);
+}
+
+// How long a server waits after `error`, if it has retried the request `retries` times before.
+inline Duration RetryDelay(const Error& error, uint32_t retries) {
+  return std::max(DoubledDelay({.min = 2ms, .max = 128ms}, retries), error.retry_after);
 }
 
 }  // namespace flotilla::node

@@ -205,8 +205,7 @@ std::optional<MonoTime> ShardCaller::NextAttempt(Attempts& attempts, const node:
   if (!node::MayRetry(error, policy) || !attempts.auth->refusal().ok()) return std::nullopt;
   if (error.reason == node::Reason::kDeadlineExceeded || node::IsNoVote(error))
     ++attempts.timed_out;
-  const Duration backoff = std::chrono::milliseconds(2 << std::min(attempts.failed++, 6));
-  const MonoTime next = gateway_.clock().Now() + std::max(backoff, error.retry_after);
+  const MonoTime next = gateway_.clock().Now() + node::RetryDelay(error, attempts.failed++);
   return next < attempts.deadline ? std::optional(next) : std::nullopt;
 }
 

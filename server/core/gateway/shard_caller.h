@@ -73,7 +73,7 @@ class ShardCaller final : public AnswerSink, public std::enable_shared_from_this
     std::shared_ptr<AuthContext> auth;
     std::shared_ptr<JointAdmission> joint;
     size_t shared_by = 1;
-    int failed = 0;
+    uint32_t failed = 0;
     size_t timed_out = 0;  // of those that failed
   };
   struct WriteCall {

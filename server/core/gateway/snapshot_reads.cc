@@ -43,8 +43,7 @@ class ReadOnlyTxn final : public std::enable_shared_from_this<ReadOnlyTxn> {
 
  private:
   void RetryOrFail(node::WriteReply& reply) {
-    const Duration backoff = std::chrono::milliseconds(2 << std::min(failures_++, 6));
-    const MonoTime next = clock_.Now() + std::max(backoff, reply.error.retry_after);
+    const MonoTime next = clock_.Now() + node::RetryDelay(reply.error, failures_++);
     // An overload goes to the caller, because no budget counts a request that waits here.
     const bool may_retry = reply.error.reason == node::Reason::kTxnConflict ||
                            node::MayRetry(reply.error, {.is_idempotent = true, .reroutes = true});
@@ -73,7 +72,7 @@ class ReadOnlyTxn final : public std::enable_shared_from_this<ReadOnlyTxn> {
   const Clock& clock_;
   const node::WriteRequest request_;
   node::ReadDone done_;
-  int failures_ = 0;
+  uint32_t failures_ = 0;
 };
 
 template <typename To, typename From>
