@@ -87,7 +87,8 @@ void SnapshotReadOpener::Probe() {
 }
 
 std::vector<kv::KeySpan> SnapshotReadOpener::AdmitReaders() {
-  // In a queue that outlasts the deadlines, the oldest readers have no time left to use a snapshot.
+  // Once readers time out in the queue, the oldest have too little time left to use a snapshot, so
+  // the newest go first.
   if (std::exchange(has_reader_expired_, false) && readers_.size() > kMaxReadersPerAttempt) {
     const auto newest = std::prev(readers_.end(), static_cast<ptrdiff_t>(kMaxReadersPerAttempt));
     readers_.splice(readers_.begin(), readers_, newest, readers_.end());
