@@ -421,12 +421,15 @@ absl::StatusOr<CommandResult> KvStateMachine::Run(const Reap& reap, const Contex
     return CommandResult{};
   if (budget_.IsSpent()) return CommandResult{.code = ResultCode::kEntryFull};
   const CommandScope scope = ScopeOf(0, applied_.revision, context.scope);
+  const bool intents_may_expire = applied_.expiry.HasDeadlines() &&
+                                  std::ranges::any_of(applied_.txns.parts, &TxnPart::HasIntents);
   FLOTILLA_RETURN_IF_ERROR(ReapRows(scope, reap.rows));
   // Older builds stop here, so their entries must too.
   if (cluster_version_ < kVersionWithBlindPuts) return CommandResult{};
   CommandResult result;
   FLOTILLA_ASSIGN_OR_RETURN(result.deleted, RemoveLeftovers(scope, reap.checks));
   FLOTILLA_RETURN_IF_ERROR(FindFirstDeadline(scope));
+  if (intents_may_expire) KeepClockRunning(scope);
   return result;
 }
 

@@ -20,6 +20,7 @@
 #include "kv/rows/key_rows.h"
 #include "kv/rows/leases.h"
 #include "kv/rows/lock_checks.h"
+#include "kv/rows/reaper.h"
 #include "kv/rows/rows.h"
 #include "kv/typed_results.h"
 
@@ -68,6 +69,7 @@ class PartRunner {
     FLOTILLA_CHECK_EQ(intents_.empty(), intent_bytes_ == 0);
     FLOTILLA_CHECK_EQ(part_.ranges.size(), body_.ranges.size());
     scope_.revision = trial.scope().revision;
+    if (trial.scope().expiry.HasDeadlines()) KeepClockRunning(scope_);
     if (prepares_removals) NoteVersionsOfDeletions(result);
     // A failed operation keeps shared locks, because it counts only if all conditions hold
     // meanwhile.

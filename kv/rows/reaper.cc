@@ -1,5 +1,6 @@
 #include "kv/rows/reaper.h"
 
+#include <limits>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -151,6 +152,12 @@ absl::Status FindFirstDeadline(const CommandScope& scope) {
     FLOTILLA_RETURN_IF_ERROR(scope.rows.Walk(scope.engine, from, DeadlineRowsEnd(index), visit));
   }
   return absl::OkStatus();
+}
+
+void KeepClockRunning(const CommandScope& scope) {
+  if (scope.cluster_version < kVersionWithReapingPastLocks || scope.expiry.HasDeadlines()) return;
+  // The indexes are empty, so any time is a lower bound of their rows.
+  scope.expiry.NoteDue(std::numeric_limits<int64_t>::max());
 }
 
 }  // namespace flotilla::kv

@@ -16,6 +16,10 @@ absl::Status ReapRows(const CommandScope& scope, uint32_t rows);
 // keep the shard ticking, and waiting for clocks after an outage, until its time had come.
 absl::Status FindFirstDeadline(const CommandScope& scope);
 
+// Keeps the shard's clock running until the next FindFirstDeadline, even if no row is due. The TTL
+// of an intent counts from its prepare, but its index row is written only after the commit.
+void KeepClockRunning(const CommandScope& scope);
+
 }  // namespace flotilla::kv
 
 #endif  // FLOTILLA_KV_ROWS_REAPER_H_

@@ -91,6 +91,19 @@ TEST_F(TxnLocks, AKeyThatExpiresUnderASharedLockIsNeitherReadNorReaped) {
   EXPECT_FALSE(other_.applied().expiry.HasDeadlines());
 }
 
+TEST_F(TxnLocks, TheTtlOfAnIntentRunsWhileTheShardAwaitsTheDecision) {
+  other_.UseVersion4();
+  const Decided txn = Prepare({.operations = {Put{a_}, Put{b_, "v", 100}}});
+  Pass(other_, 60);
+  other_.Do(Reap{.rows = 10});
+  other_.Restart();
+  Pass(other_, 60);
+  Complete(txn);
+  EXPECT_EQ(other_.Value(b_), std::nullopt);
+  other_.Do(Reap{.rows = 10});
+  EXPECT_FALSE(other_.applied().expiry.HasDeadlines());
+}
+
 TEST_F(TxnLocks, LockedKeysAndLeasesDoNotKeepOthersFromBeingReaped) {
   const auto put_leased = [this](const std::string& key, uint64_t ttl_ms) {
     const LeaseId lease{sharding::SlotOf(key), other_.Do(GrantLease{key, ttl_ms}).version};

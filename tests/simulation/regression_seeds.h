@@ -68,6 +68,7 @@ inline constexpr RegressionSeed kClusterRegressions[] = {
 };
 
 inline constexpr RegressionSeed kStoreRegressions[] = {
+    {1798673034328, "a shard's clock stood still while only intents had a TTL"},
     {1798657920639, "a lease ended late, behind a backlog of expired keys"},
     {1798657922480, "a node with an old policy refused a new user's certificate for good"},
     {1798638200473, "under overload, each snapshot went to a reader whose time had run out"},
