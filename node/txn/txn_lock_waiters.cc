@@ -53,7 +53,9 @@ void TxnLockWaiters::Park(PendingWrite write, kv::LockHolder holder) {
 }
 
 void TxnLockWaiters::Park(PendingRead read, const kv::ReadResult& refusal) {
-  Waiter waiter{.until = read.request.context.deadline, .holder = refusal.locked_by};
+  Waiter waiter{.until = read.request.context.deadline,
+                .holder = refusal.locked_by,
+                .met_at = refusal.applied};
   // A page waits only for its first key, and so must not stop the transactions in all its range.
   kv::ListKeys(read.request.read, [&waiter](const kv::KeyUse& use) {
     if (use.range_end == nullptr) waiter.keys.emplace_back(use);
@@ -140,6 +142,8 @@ void TxnLockWaiters::NoteEndOfWait(Waiter& waiter) {
 
 kv::LockHolder TxnLockWaiters::FindHolder(Waiter& waiter) const {
   const kv::AppliedState& applied = context_.applied;
+  // A read may find a lock in the engine before the replica hears that its entry is applied.
+  if (applied.index < waiter.met_at) return waiter.holder;
   // Any later entry may have ended the lease.
   const bool still_holds = waiter.holder == kv::kLeaseIsEnding ? applied.index == waiter.met_at
                                                                : applied.txns.Has(waiter.holder);
