@@ -257,6 +257,11 @@ void LogTrimmer::MaybeReclaimSpace() {
 // and so on for ever. But one old entry holds what all shards have written since: so the whole log
 // counts, and it is kept for a peer while it is smaller than the state that would be sent again.
 bool LogTrimmer::IsLogWorthKeeping() const {
+  // The few entries of a quiet shard move to a new segment instead, however busy the others are.
+  const uint64_t movable =
+      std::min<uint64_t>(kMovedBytesMax, context_.options.log.budget_bytes / 16);
+  if (sender_.OldestIndex().has_value() && !context_.LacksSpace() && EntryBytes() < movable)
+    return true;
   return !context_.node.disk_low && context_.log.Status().bytes < shared_.engine_stats.bytes;
 }
 
