@@ -130,8 +130,9 @@ void AuthContext::Reject(const char* why) {
 
 // The user, password or token may be newer than an unconfirmed policy, so a retry may succeed.
 void AuthContext::RejectUnknown(const char* why) {
-  Reject(why);
-  if (!refusal_.ok() && !guard_->IsCertain())
+  const bool is_certain = guard_->IsCertain();
+  Reject(is_certain ? why : "the credentials are unknown, and this node cannot confirm its users");
+  if (!refusal_.ok() && !is_certain)
     RefuseUntilNextCheck(node::NotAuthorized(guard_->CheckCertain()));
 }
 
