@@ -68,8 +68,8 @@ MUTANTS = [
         wrong="The time by which sessions expire begins anew with each restart.",
         changes=(
             Change("kv/rows/replica_rows.cc",
-                   "    AppliedRowFields(*state, codec);\n",
-                   "    AppliedRowFields(*state, codec);\n    state->session_time = {};\n"),
+                   "    AppliedRowFields(*state, row_has_txns, codec);\n",
+                   "    AppliedRowFields(*state, row_has_txns, codec);\n    state->session_time = {};\n"),
         ),
         expected=("the states of machines",)),
     Mutant(

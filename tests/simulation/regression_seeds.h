@@ -68,6 +68,9 @@ inline constexpr RegressionSeed kClusterRegressions[] = {
 };
 
 inline constexpr RegressionSeed kStoreRegressions[] = {
+    {1798673711650, "a read that met a lock before its replica knew of it was retried in a loop"},
+    {1798673707699, "a quiet shard dropped the log behind each slow snapshot, for ever"},
+    {1798673707728, "the checker wanted one policy to allow all commands of a pipeline"},
     {1798673034328, "a shard's clock stood still while only intents had a TTL"},
     {1798657920639, "a lease ended late, behind a backlog of expired keys"},
     {1798657922480, "a node with an old policy refused a new user's certificate for good"},

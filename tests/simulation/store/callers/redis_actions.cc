@@ -77,7 +77,7 @@ void RecordPipeline(Request& request, const std::vector<Words>& commands, const 
     const Ending ending = EndingOfReply(replies[i]);
     chains[{sharding::SlotOf(commands[i][1]), ending}].push_back(i);
     best = std::min(best, ending);
-    if (ending == Ending::kServed) request.Uses(commands[i]);
+    if (ending == Ending::kServed) request.UsesSeparately(commands[i]);
   }
   request.End(best, absl::StrJoin(replies, ""));
   const std::set<std::string> writable = KeysOfAll(commands, true);

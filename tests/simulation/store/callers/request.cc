@@ -65,6 +65,12 @@ void Request::Uses(const Words& command) {
     Uses(CommandWrites(command) ? write : kReads, key);
 }
 
+void Request::UsesSeparately(const Words& command) {
+  // The needs of a command that no policy allows stay, so that End reports it.
+  if (context_.access.MayServe(access_)) access_.needs.clear();
+  Uses(command);
+}
+
 bool Request::End(Ending ending, const std::string& answer) {
   constexpr size_t kShownBytes = 700;
   constexpr const char* kMarks[] = {"call.served", "call.refused", "call.denied", "call.unknown"};

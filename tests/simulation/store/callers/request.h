@@ -56,6 +56,8 @@ class Request {
   void Uses(Use use, const std::string& key);
   void Uses(Use use, const KeyRange& range) { Uses(use, PrefixOf(range)); }
   void Uses(const Words& command);
+  // For a command of a pipeline, which may be authorized under another policy than the one before.
+  void UsesSeparately(const Words& command);
   void MayRead(const std::string& key);
   UserCall& access() { return access_; }
 
