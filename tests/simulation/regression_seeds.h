@@ -68,6 +68,7 @@ inline constexpr RegressionSeed kClusterRegressions[] = {
 };
 
 inline constexpr RegressionSeed kStoreRegressions[] = {
+    {1798674397131, "after a split inside a command, the other half's events divided it"},
     {1798673711650, "a read that met a lock before its replica knew of it was retried in a loop"},
     {1798673707699, "a quiet shard dropped the log behind each slow snapshot, for ever"},
     {1798673707728, "the checker wanted one policy to allow all commands of a pipeline"},

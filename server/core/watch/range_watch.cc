@@ -45,6 +45,17 @@ void DropListedChanges(std::vector<kv::Change>& changes, uint64_t listed_through
   changes = std::move(kept);
 }
 
+// Ends the page with the command that includes the revision. Returns whether that shortened it.
+bool EndWithCommandOf(uint64_t revision, kv::ChangePage& page) {
+  const auto next = std::ranges::find_if(
+      page.changes, [revision](const kv::Change& change) { return change.command >= revision; });
+  if (next == page.changes.end()) return false;
+  page.through = next->revision() - 1;
+  page.is_partial = false;
+  page.changes.erase(next, page.changes.end());
+  return true;
+}
+
 }  // namespace
 
 RangeWatch::Backlog& RangeWatch::Part::EnsureBacklog() {
@@ -298,6 +309,12 @@ void RangeWatch::TakeEvents(v1::WatchResponse& response) {
     if (!part.has_page() || (continues_command && !part.is_inside_command())) continue;
     if (sending_bytes_ > 0 && sending_bytes_ + part.backlog->page->bytes > kResponseBytes) break;
     Page page = *std::move(part.backlog->page);
+    // After a split inside a command, either half may have the rest, which nothing may overtake.
+    if (continues_command && std::ranges::count_if(parts_, &Part::is_inside_command) > 1 &&
+        EndWithCommandOf(part.position.revision, page.events)) {
+      page.next_stage = Stage::kCatchingUp;
+      page.fresh_as_of = MonoTime::min();
+    }
     for (kv::Change& change : page.events.changes) {
       // The part may have been cut since the page was requested.
       if (!part.position.slots.Contains(sharding::SlotOf(change.row.key))) continue;
