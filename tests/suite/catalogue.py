@@ -25,6 +25,7 @@ TIMED = ("test_any_node.py", "test_failover.py")
 
 # The simulator's seeds are fixed, so that a result is about the tree and not about luck.
 SEEDS = {"release": 1000, "asan": 100, "tsan": 20}
+ASAN_SEEDS_IN_CI = 40
 ASAN_OPTIONS = "detect_stack_use_after_return=1:strict_string_checks=1"
 # Recording a whole stack for each allocation costs a tenth of the time. A simulation is
 # deterministic, so running the failed test alone gives the same report with whole stacks.
@@ -125,6 +126,13 @@ class Catalogue:
     def asan(self) -> list[Job]:
         return self.sanitized("asan", "unit", "grpc", "simulation")
 
+    def asan_for_ci(self) -> list[Job]:
+        """Leaves the scenarios, and more seeds of each world, to make release-check."""
+        built = build("asan", "the tests (asan)", "flotilla_unit_tests", "flotilla_grpc_tests",
+                      "flotilla_simulation_test")
+        jobs = gtests("asan", ["unit", "grpc", "simulation"], built, str(ASAN_SEEDS_IN_CI))
+        return [built, *(job for job in jobs if not job.name.startswith("scenarios_test"))]
+
     def tsan(self) -> list[Job]:
         # gRPC is not built with the sanitizer, which would see none of its synchronisation.
         return self.sanitized("tsan", "unit", "simulation")
@@ -135,15 +143,15 @@ class Catalogue:
                    needs=[self.everything, *needs], environment={"MEASURE": "0", **LAST_RELEASE},
                    seconds_max=DRILL_SECONDS_MAX, may_skip=True)
 
-    def upgrade_asan_and_lint(self) -> list[Job]:
+    def upgrade_asan_and_lint(self, asan: list[Job]) -> list[Job]:
         release = Job("build releases", "build the releases", ["scripts/upgrade-test", "--build"],
                       Result.BUILD, Lane.BACKGROUND, CORES, environment=LAST_RELEASE, may_skip=True)
-        return [release, self.drill("upgrade-test", release), *self.asan(),
+        return [release, self.drill("upgrade-test", release), *asan,
                 Job("lint", "clang-tidy and clang-format", ["scripts/lint", "--changed"],
                     Result.LAST_LINE, Lane.BACKGROUND, CORES)]
 
     def ci(self) -> list[Job]:
-        return self.test() + self.upgrade_asan_and_lint()
+        return self.test() + self.upgrade_asan_and_lint(self.asan_for_ci())
 
     def rest(self) -> list[Job]:
         """What make test-all adds to make test. Each job also needs a part in release_check.py."""
@@ -152,7 +160,7 @@ class Catalogue:
             *map(self.drill, ["security-test", "backup-test", "redis-apps-test"]),
             Job("outside", "the installed package", ["scripts/consumer-test", RELEASE],
                 Result.ONE_TEST, needs=[self.everything]),
-            *self.upgrade_asan_and_lint(),
+            *self.upgrade_asan_and_lint(self.asan()),
             dataclasses.replace(integration(FETCH_CONTENT, self.programs), part="outside",
                                 seconds_max=3 * INTEGRATION_SECONDS_MAX),
             Job("includes", "each file alone", [*PYTHON, "-m", "tests.suite.each_file"],
