@@ -196,10 +196,10 @@ class _Audit:
         newest: dict[str, Known] = {}
         for known in sorted(owed, key=lambda known: known.change.version):
             first = self._lowest.get(tag_of(known.change.key))
-            if not first or known.change in self._events or (
-                    first.change.type == EXPIRE and self._changes.may_span_slots(known.change)):
+            if not first or known.change in self._events or known.change.version >= _version(first):
                 continue
-            if known.change.version < _version(first):
+            may_follow = first.change.type == EXPIRE and self._changes.may_span_slots(known.change)
+            if not may_follow or self._is_listed(known.change):
                 newest[known.change.key] = known
         wrong = {known.change: known.proof for known in newest.values()
                  if not self._is_listed(known.change)}

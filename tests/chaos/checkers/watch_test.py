@@ -122,6 +122,15 @@ def test_the_initial_state_must_be_true(before: list[str], wrong: str, right: st
     assert violations(*before, listing(right), *after) == set()
 
 
+def test_a_deletion_across_slots_explains_a_key_that_is_not_listed() -> None:
+    deletion = 'A batch s [["delete","{s}a",null],["delete","{t}a",null]] | ok'
+    rest = ['A write-expiring {s}b ["b3",1] | ok @3', listing("reset b3"), settled("!b4")]
+    operations = history("\n".join([A1, deletion, *rest]))
+    operations[1] = dataclasses.replace(operations[1], versions=[2, None])
+    assert kinds(operations) == set()
+    assert violations(A1, *rest) == {"state"}
+
+
 @pytest.mark.parametrize("lines", [
     [A1, START, A2, settled("a2")],
     [START, ACROSS, settled("t:a1", "a2")],
