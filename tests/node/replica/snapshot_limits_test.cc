@@ -274,6 +274,27 @@ TEST(SnapshotLimits, ALogOverItsBudgetKeepsWhatComesBehindASnapshotOnItsWay) {
   EXPECT_EQ(transfers.size(), 1u);
 }
 
+TEST(SnapshotLimits, ASmallShardKeepsItsFewEntriesBehindASnapshot) {
+  NodeRig rig(8, 3, 3, [](NodeOptions& options) {
+    TinyLog(options);
+    options.snapshot_bytes_per_second = kRate / 4;
+    options.log.segment_bytes = 16 << 10;
+    options.log.budget_bytes = 128 << 10;
+  });
+  const uint64_t follower = LeaveAFollowerBehind(rig);
+  const SnapshotWatch watch(rig);
+  rig.Start(follower);
+  // Each sync takes a whole block, so the log outgrows both its budget and the state.
+  for (int i = 0; i < 200 && !rig.Converged(); ++i) {
+    EXPECT_TRUE(rig.Put(rig.LeaderOf(), "k0", std::to_string(i)).error.ok());
+    rig.world().RunFor(milliseconds(400));
+  }
+  std::vector<SnapshotWatch::Piece> pieces = watch.pieces();
+  std::erase_if(pieces, [](const auto& piece) { return piece.shard != ShardId(1); });
+  EXPECT_EQ(Transfers(pieces).size(), 1u);
+  EXPECT_TRUE(rig.Converged());
+}
+
 // Once another transfer has begun, an earlier one is over.
 void ExpectOneAfterTheOther(const std::vector<SnapshotWatch::Piece>& pieces) {
   std::vector<uint64_t> order;

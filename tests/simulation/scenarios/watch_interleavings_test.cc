@@ -1,4 +1,4 @@
-// A node's watches over one real shard, while the test plays the steps of transactions.
+// A node's watches over two real shards, while the test plays the steps of transactions.
 #include <chrono>
 #include <cstdint>
 #include <deque>
@@ -13,6 +13,7 @@
 #include "flotilla/v1/watch.pb.h"
 #include "node/api/errors.h"
 #include "server/core/watch/watch_hub.h"
+#include "server/core/watch/watched_range.h"
 #include "tests/kv/two_shards.h"
 #include "tests/server/fake_node.h"
 #include "tests/simulation/machine/sim_clock.h"
@@ -65,7 +66,8 @@ class WatchedTxns : public TwoShards {
       node_.shards.emplace_back(shard->applied().descriptor, node::Route());
     }
     node_.on_write = [this](const node::WriteRequest& request, node::WriteDone done) {
-      done({.result = other_.Do(DecodeCommand(View(request.command))->operation)});
+      const auto keep = std::get<KeepHistory>(DecodeCommand(View(request.command))->operation);
+      done({.result = OwnerOf(keep.slot).Do(keep)});
     };
     node_.on_read = [this](const node::ReadRequest& request, node::ReadDone done) {
       Serve(request.read, std::move(done));
@@ -73,10 +75,13 @@ class WatchedTxns : public TwoShards {
   }
   ~WatchedTxns() override { executor_.Stop(); }
 
+  TestShard& OwnerOf(sharding::Slot slot) { return kLowerHalf.Contains(slot) ? home_ : other_; }
   void Serve(const ReadRequest& read, node::ReadDone done) {
     const MonoTime when = clock_.Now() + WaitOf(read) + milliseconds(1);
     executor_.PostAt(when, [this, read, answer = std::move(done)]() mutable {
-      const ReadResult result = other_.Read(read);
+      const auto* const changes = std::get_if<ReadChanges>(&read.operation);
+      const ReadResult result =
+          (changes == nullptr ? other_ : OwnerOf(changes->slots.first)).Read(read);
       if (result.locked_by != kNoLockHolder) return Serve(read, std::move(answer));
       answer({.result = DecodeReadResult(EncodeReadResult(result)).value()});
     });
@@ -281,6 +286,19 @@ TEST_F(WatchedTxns, AListingThatWaitsForALockDoesNotBlameALackOfLeader) {
   world_.RunFor(seconds(6));
   EXPECT_EQ(consumer.error.code, absl::StatusCode::kUnavailable);
   EXPECT_EQ(consumer.error.reason, locked.reason);
+}
+
+TEST_F(WatchedTxns, AfterASplitTheRestOfACommandComesFirst) {
+  Open(a_);
+  other_.Do(Batch{{Put{x_}, Put{y_}}});
+  const uint64_t revision = other_.applied().revision - 1;
+  while (home_.applied().revision <= revision) home_.Do(Put{a_});
+  const server::CursorPosition before_split{
+      {kLowerHalf.first, kUpperHalf.last}, revision, /*is_inside_command=*/true};
+  const Consumer& resumed =
+      Open(a_, server::WatchedRange(a_, y_ + "z").EncodeCursor({ClusterId(1), {before_split}}));
+  world_.RunFor(seconds(1));
+  EXPECT_THAT(resumed.keys, ElementsAre(y_, a_));
 }
 
 TEST_F(WatchedTxns, AShortageOfMemoryDelaysAWatch) {
