@@ -258,10 +258,12 @@ void LogTrimmer::MaybeReclaimSpace() {
 // counts, and it is kept for a peer while it is smaller than the state that would be sent again.
 bool LogTrimmer::IsLogWorthKeeping() const {
   // The few entries of a quiet shard move to a new segment instead, however busy the others are.
+  // Those of all shards together take at most half of the budget.
+  const uint64_t shares = std::max<uint64_t>(16, 2 * context_.node.replicas);
   const uint64_t movable =
-      std::min<uint64_t>(kMovedBytesMax, context_.options.log.budget_bytes / 16);
-  if (sender_.OldestIndex().has_value() && !context_.LacksSpace() && EntryBytes() < movable)
-    return true;
+      std::min<uint64_t>(kMovedBytesMax, context_.options.log.budget_bytes / shares);
+  const bool has_reader = sender_.OldestIndex().has_value() || backed_up_.has_value();
+  if (has_reader && !context_.LacksSpace() && EntryBytes() < movable) return true;
   return !context_.node.disk_low && context_.log.Status().bytes < shared_.engine_stats.bytes;
 }
 
