@@ -164,21 +164,35 @@ void BackupTool::TakeLastBackup(const std::function<void()>& stop_load) {
   source_.Repeat(failure, create);
 }
 
-void BackupTool::FollowIdleCluster() {
+void BackupTool::FollowIdleCluster(const std::function<void()>& write) {
   if (source_.failed() || !overlaps_.Chance(1, 4)) return;
   SimBackupClient cluster(source_, disk_, overlaps_.Split());
-  cluster.WatchClocks([this](WallTime time) { judge_.OnClock(time); });
+  bool writes = overlaps_.Chance(1, 2);
+  cluster.WatchClocks([&](WallTime time) {
+    judge_.OnClock(time);
+    if (writes) write();
+  });
   backup::DirStore store(disk_, kBackupDir);
   FLOTILLA_CHECK(store.Create().ok());
   backup::Catalog catalog = backup::Catalog::Load(store).value();
   backup::Archiver archiver(cluster, store, catalog, {});
   for (int point = 0; point < 4; ++point) {
-    source_.Repeat("backup create --follow adds no more points",
-                   [&] { return AddPoint(archiver, catalog).ok(); });
+    source_.Repeat("backup create --follow adds no more points", [&] {
+      const bool is_added = AddPoint(archiver, catalog).ok();
+      writes = false;
+      return is_added;
+    });
     if (overlaps_.Chance(1, 2)) Prune();
     source_.HandOverSomeShard();
     source_.RunFor(std::chrono::milliseconds(200));
   }
+}
+
+void BackupTool::InterruptPrune() {
+  if (source_.failed() || !overlaps_.Chance(1, 4)) return;
+  disk_.DieAfterCall(DiskCall::kRemove, overlaps_.Between(1, 6), 0);
+  Prune();
+  EndProcess(source_.record());
 }
 
 void BackupTool::TakeBackupOnDamage() {

@@ -29,7 +29,10 @@ class BackupTool {
   void TakeLastBackup(const std::function<void()>& stop_load);
   // The writers have stopped. One `--follow` must go on through prunes, and while the logs grow by
   // entries that change no key.
-  void FollowIdleCluster();
+  // It calls `write` between the steps of one point, so that the last writes straddle its end.
+  void FollowIdleCluster(const std::function<void()>& write);
+  // Sometimes runs a prune that dies right after it has removed a file.
+  void InterruptPrune();
   // A backup on top of a damaged or missing file must fail, or do without that file.
   void TakeBackupOnDamage();
   // The source has been recovered, and its history must not be added to the directory.

@@ -60,7 +60,7 @@ class BackupWorld {
     BackupTool tool(source, ledger_, transfers_);
     // A damaged replica can cost a shard its majority although most nodes survive.
     Random damage = SimWorld(request_.seed).Stream("damage");
-    const bool has_damage = damage.Chance(1, 3);
+    const bool has_damage = damage.Chance(1, 2);
     const uint32_t most = has_damage && damage.Chance(1, 2) ? nodes / 2 + 1 : nodes / 2;
     source.Start(loses_majority ? std::optional(DrawSurvivors(nodes, most)) : std::nullopt);
     writers.Start();
@@ -75,7 +75,8 @@ class BackupWorld {
       tool.TakeBackupOnDamage();
     }
     stop_load();
-    if (!loses_majority) tool.FollowIdleCluster();
+    if (!loses_majority) tool.FollowIdleCluster([&writers] { writers.WriteOnce(); });
+    tool.InterruptPrune();
     const std::vector<DirJudge::Choice> choices = tool.CheckDir();
     if (loses_majority && !source.failed() &&
         RecoverAndCheck(source, ledger_, transfers_, has_damage)) {

@@ -122,6 +122,11 @@ void FaultyCluster::Start(std::optional<std::vector<NodeIndex>> survivors) {
     } else {
       LetLag(*survivors);
     }
+    // Survivors then disagree about which shards there are.
+    for (uint64_t splits = random.Below(4); splits > 0; --splits) {
+      run_.After(run_.options.safety_time - std::chrono::milliseconds(random.Between(1, 1'000)),
+                 [this] { splitter_.SplitSomeShard(); });
+    }
   }
   run_.After(run_.options.safety_time, [this, left = std::move(survivors)] {
     EndFaults();

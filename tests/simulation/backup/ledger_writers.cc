@@ -21,6 +21,11 @@ void LedgerWriters::Start() {
   for (Writer& writer : writers_) ActAfter(writer, random_.Exponential(pause_mean_));
 }
 
+void LedgerWriters::WriteOnce() {
+  Act(writers_.front());
+  cluster_.RunFor(std::chrono::milliseconds(20));
+}
+
 void LedgerWriters::ActAfter(Writer& writer, Duration delay) {
   cluster_.run().After(delay, [this, &writer, turn = ++writer.turn] {
     if (writer.turn == turn && !stopped_ && !cluster_.is_down()) Act(writer);

@@ -20,6 +20,8 @@ class LedgerWriters {
   void Start();
   // Requests that are on their way may still take effect.
   void Stop() { stopped_ = true; }
+  // Sends one more write of the first key after Stop, and gives it time to commit.
+  void WriteOnce();
 
  private:
   struct Writer {

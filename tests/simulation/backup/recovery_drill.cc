@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <deque>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -13,6 +14,7 @@
 #include "base/check.h"
 #include "base/status_macros.h"
 #include "kv/applied_state.h"
+#include "kv/metadata/metadata.h"
 #include "node/recovery/offline_recovery.h"
 #include "node/state/recovery_marks.h"
 #include "tests/simulation/backup/served_check.h"
@@ -29,7 +31,7 @@ class RecoveryDrill {
       : cluster_(cluster), random_(cluster.run().world.Stream("recovery")) {}
 
   bool Run(WriteLedger& ledger, const Transfers& transfers, bool with_damage) {
-    if (with_damage) DamageOneReplica();
+    if (with_damage) DamageReplicas();
     if (cluster_.nodes().size() > 1 && random_.Chance(1, 2)) {
       RecoverEachMachine();
     } else {
@@ -71,6 +73,7 @@ class RecoveryDrill {
     cluster_.run().network.Block(2, 0, true);
     const uint64_t lost = put(1);
     cluster_.LoseAllBut({0});
+    if (random_.Chance(1, 2)) DamageReplicas();
     Recover({0}, {});
     if (cluster_.failed()) return;
     cluster_.StartSurvivors();
@@ -81,17 +84,28 @@ class RecoveryDrill {
  private:
   SimDisk& DiskOf(NodeIndex node) { return cluster_.run().host->machine(node).disk(); }
 
-  void DamageOneReplica() {
+  void DamageReplicas() {
     const NodeIndex node = random_.Pick(cluster_.nodes());
     SimDisk& disk = DiskOf(node);
     // Otherwise a later power cut could bring back a sound file whose removal was not synced.
     disk.Crash(cluster_.run().options.nemesis.crash);
     const std::vector<std::string> files = disk.FilesBelow("/data/shards");
     if (files.empty()) return;
-    const std::string shard = ParentDir(ParentDir(random_.Pick(files)));
-    cluster_.record().Trace("damage to " + shard);
-    for (const std::string& file : disk.FilesBelow(shard)) {
-      if (!disk.Peek(file).empty()) FLOTILLA_CHECK(disk.FlipBit(file, 0, 0).ok());
+    // The child of the last split is the shard of which other replicas know least.
+    const auto rank = [](const std::string& file) {
+      const ShardId id = ShardOfState(ParentDir(file));
+      return id == kv::kMetadataShard ? ShardId() : id;
+    };
+    std::set<std::string> shards;
+    for (uint64_t left = random_.Pick<uint64_t>({1, 4, 20}); left > 0; --left) {
+      shards.insert(ParentDir(ParentDir(random_.Chance(1, 2) ? std::ranges::max(files, {}, rank)
+                                                             : random_.Pick(files))));
+    }
+    for (const std::string& shard : shards) {
+      cluster_.record().Trace("damage to " + shard);
+      for (const std::string& file : disk.FilesBelow(shard)) {
+        if (!disk.Peek(file).empty()) FLOTILLA_CHECK(disk.FlipBit(file, 0, 0).ok());
+      }
     }
     cluster_.run().atlas->NoteDamage(node);
     cluster_.record().Mark("recovery.replica_damaged");

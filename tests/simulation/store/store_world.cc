@@ -176,7 +176,8 @@ void StoreWorld::DemandProgress() {
   // The outage drill needs three fixed replicas, clocks that it controls, and no login.
   has_outage_ = options_.Has(Feature::kTtls) && run_.host->size() == 3 &&
                 !run_.options.HasMembershipChanges() && time_.drift_ppm() == 0 &&
-                !administrator_.has_value() && random_.Chance(1, 2);
+                !administrator_.has_value() &&
+                (random_.Chance(1, 2) || options_.has_one_wrong_clock);
   Heal();
   if (!has_outage_) cluster_.MaybeBreakOneLink();
   if (administrator_.has_value()) administrator_->AwaitAccessControl(1);

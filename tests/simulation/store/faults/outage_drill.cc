@@ -137,9 +137,12 @@ std::optional<NodeIndex> OutageDrill::DrawAbsentNode() {
 
 void OutageDrill::StartNodes(std::optional<NodeIndex> absent) {
   const uint64_t spread_ms = time_.GoesByMajority() && random_.Chance(1, 2) ? 3000 : 0;
+  // A clock that is behind does most harm in the first majority, while a right one is missing.
+  const bool is_one_late = time_.GoesByMajority() && spread_ms == 0 && wrong_by_ < Duration::zero();
   for (NodeIndex node = 0; node < run_.host->size(); ++node) {
     if (node == absent) continue;
-    run_.After(milliseconds(random_.Between(0, spread_ms)),
+    const bool is_late = is_one_late && node == (wrong_node_ + 1) % run_.host->size();
+    run_.After(milliseconds(is_late ? 3000 : random_.Between(0, spread_ms)),
                [this, node] { supervisor_.StartSoon(node); });
   }
 }
