@@ -69,7 +69,8 @@ MUTANTS = [
         changes=(
             Change("kv/rows/replica_rows.cc",
                    "    AppliedRowFields(*state, row_has_txns, codec);\n",
-                   "    AppliedRowFields(*state, row_has_txns, codec);\n    state->session_time = {};\n"),
+                   "    AppliedRowFields(*state, row_has_txns, codec);\n"
+                   "    state->session_time = {};\n"),
         ),
         expected=("the states of machines",)),
     Mutant(
