@@ -262,7 +262,7 @@ bool LogTrimmer::IsLogWorthKeeping() const {
   const uint64_t shares = std::max<uint64_t>(16, 2 * context_.node.replicas);
   const uint64_t movable =
       std::min<uint64_t>(kMovedBytesMax, context_.options.log.budget_bytes / shares);
-  const bool has_reader = sender_.OldestIndex().has_value() || backed_up_.has_value();
+  const bool has_reader = sender_.IsDelivering() || backed_up_.has_value();
   if (has_reader && !context_.LacksSpace() && EntryBytes() < movable) return true;
   return !context_.node.disk_low && context_.log.Status().bytes < shared_.engine_stats.bytes;
 }

@@ -343,4 +343,10 @@ std::optional<LogIndex> SnapshotSender::OldestIndex() const {
   return oldest;
 }
 
+bool SnapshotSender::IsDelivering() const {
+  return std::ranges::any_of(transfers_, [](const auto& transfer) {
+    return transfer.second.running() && transfer.second.acknowledged > 0;
+  });
+}
+
 }  // namespace flotilla::node

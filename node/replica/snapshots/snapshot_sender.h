@@ -67,6 +67,8 @@ class SnapshotSender {
 
   // The log must be kept from here: it is what the receivers of checkpoints need next.
   std::optional<LogIndex> OldestIndex() const;
+  // Whether a peer has acknowledged part of a transfer that is still running.
+  bool IsDelivering() const;
 
  private:
   struct Transfer {
