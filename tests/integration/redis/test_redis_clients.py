@@ -22,7 +22,7 @@ class Load:
     """Each client counts on keys of its own, so a lost or repeated write shows in its replies."""
 
     def __init__(self, port: int) -> None:
-        self.stop = threading.Event()
+        self._stopping = threading.Event()
         self._port = port
         self._cli_count = 0
         self._pool = concurrent.futures.ThreadPoolExecutor(8)
@@ -31,11 +31,16 @@ class Load:
 
     def add(self, one_round: Callable[[int], None]) -> None:
         def repeat() -> None:
-            while not self.stop.is_set():
+            while not self._stopping.is_set():
                 one_round(self._rounds[one_round.__name__] + 1)
                 self._rounds[one_round.__name__] += 1
         self._rounds[one_round.__name__] = 0
         self._clients.append(self._pool.submit(repeat))
+
+    def stop(self) -> None:
+        """Waits for the last rounds, which would otherwise keep retrying against dead nodes."""
+        self._stopping.set()
+        self._pool.shutdown()
 
     def await_progress(self) -> None:
         """Returns once every client has made a whole round."""
@@ -110,7 +115,7 @@ def test_plain_clients_notice_nothing(make_cluster: MakeCluster, program: pathli
             wait_until(lambda: client.get("hiredis") != count, "hiredis goes on")
             assert hiredis.poll() is None
         finally:
-            load.stop.set()
+            load.stop()
             hiredis.kill()
 
 
@@ -143,11 +148,11 @@ def test_cluster_clients_find_their_way(make_cluster: MakeCluster, program: path
         tools.await_progress()
         shell.run(f"flotilla shard split {shard_of(b'cli')}")
         tools.await_progress()
-        tools.stop.set()
+        tools.stop()
         cluster.nodes[2].kill()
         load.await_progress()
         await_masters(2)
         tools.cluster_benchmark(0)
     finally:
-        load.stop.set()
-        tools.stop.set()
+        load.stop()
+        tools.stop()
