@@ -155,7 +155,7 @@ absl::Status FindFirstDeadline(const CommandScope& scope) {
 }
 
 void KeepClockRunning(const CommandScope& scope) {
-  if (scope.cluster_version < kVersionWithReapingPastLocks || scope.expiry.HasDeadlines()) return;
+  if (scope.cluster_version < kVersionWithClockForIntents || scope.expiry.HasDeadlines()) return;
   // The indexes are empty, so any time is a lower bound of their rows.
   scope.expiry.NoteDue(std::numeric_limits<int64_t>::max());
 }

@@ -257,8 +257,8 @@ void LogTrimmer::MaybeReclaimSpace() {
 // and so on for ever. But one old entry holds what all shards have written since: so the whole log
 // counts, and it is kept for a peer while it is smaller than the state that would be sent again.
 bool LogTrimmer::IsLogWorthKeeping() const {
-  // The few entries of a quiet shard move to a new segment instead, however busy the others are.
-  // Those of all shards together take at most half of the budget.
+  // A quiet shard can keep its few entries by copying them to a new segment, which frees the old
+  // segments. The copies of all shards together take at most half of the budget.
   const uint64_t shares = std::max<uint64_t>(16, 2 * context_.node.replicas);
   const uint64_t movable =
       std::min<uint64_t>(kMovedBytesMax, context_.options.log.budget_bytes / shares);

@@ -309,7 +309,7 @@ void RangeWatch::TakeEvents(v1::WatchResponse& response) {
     if (!part.has_page() || (continues_command && !part.is_inside_command())) continue;
     if (sending_bytes_ > 0 && sending_bytes_ + part.backlog->page->bytes > kResponseBytes) break;
     Page page = *std::move(part.backlog->page);
-    // After a split inside a command, either half may have the rest, which nothing may overtake.
+    // A split can divide a command's events. Both shards must send them before any later event.
     if (continues_command && std::ranges::count_if(parts_, &Part::is_inside_command) > 1 &&
         EndWithCommandOf(part.position.revision, page.events)) {
       page.next_stage = Stage::kCatchingUp;
