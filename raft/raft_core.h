@@ -168,6 +168,7 @@ struct PeerProgress {
   LogIndex match;
   bool recently_active = false;
   bool snapshot_pending = false;
+  LogIndex applied{};  // as of its last answer to a heartbeat
 };
 
 // A copy of the member's state, for the host, metrics and tests.

@@ -180,7 +180,7 @@ std::vector<PeerProgress> Leader::Peers() const {
     const Progress& progress = peer.progress;
     peers.push_back({progress.member(), state_.configuration().IsVoter(progress.member().replica),
                      progress.match(), progress.heard_lately(),
-                     progress.state() == Progress::State::kSnapshot});
+                     progress.state() == Progress::State::kSnapshot, progress.applied()});
   }
   return peers;
 }

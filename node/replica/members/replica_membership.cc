@@ -25,6 +25,12 @@ absl::Status CheckDisksAfter(const raft::ConfigurationChange& change,
   return absl::UnavailableError("too few of the remaining voters have a disk that responds");
 }
 
+// A member stops applying at a split until it has created the child, which may need a flush. As the
+// leader it would answer nothing meanwhile.
+bool HasFinishedSplit(const raft::PeerProgress& peer, const kv::AppliedState& leader) {
+  return !leader.last_split.has_value() || peer.applied > leader.last_split->index;
+}
+
 }  // namespace
 
 void ReplicaMembership::Change(const raft::ConfigurationChange& change,
@@ -86,11 +92,14 @@ void ReplicaMembership::TransferLeadership(NodeId target,
 void ReplicaMembership::GiveUpLeadership() {
   if (shared_.phase.has_failed() || !shared_.IsLeader() || IsHandingOver()) return;
   const raft::RaftStatus status = shared_.core.Status();
+  const auto rank = [this](const raft::PeerProgress& peer) {
+    return std::pair(HasFinishedSplit(peer, shared_.applied), peer.match);
+  };
   const raft::PeerProgress* best = nullptr;
   for (const raft::PeerProgress& peer : status.peers) {
     if (context_.node.disk_health.IsStalledOn(peer.member.node)) continue;
     const bool candidate = peer.is_voter && peer.recently_active && peer.member != shared_.self;
-    if (candidate && (best == nullptr || peer.match > best->match)) best = &peer;
+    if (candidate && (best == nullptr || rank(peer) > rank(*best))) best = &peer;
   }
   if (best == nullptr) return;
   if (!shared_.core.TransferLeadership(best->member.node).ok()) return;
@@ -119,11 +128,12 @@ void ReplicaMembership::Obey(const HandOver& hand_over) {
   if (hand_over.term != status.term || under_way) return;
   // The metadata shard may name a node that has just died. A transfer blocks writes until it is
   // given up, and the order would be repeated.
-  const auto ready = [&](const raft::Member& voter) {
-    return voter.node == hand_over.to && KeepsUp(status, voter);
+  const auto ready = [&](const raft::PeerProgress& peer) {
+    // A leader that cannot get past the split itself is no better than the peer.
+    return peer.member.node == hand_over.to && KeepsUp(status, peer.member) &&
+           (HasFinishedSplit(peer, shared_.applied) || shared_.applied.StandsAtSplit());
   };
-  const std::vector<raft::Member>& voters = status.configuration.voters;
-  if (std::none_of(voters.begin(), voters.end(), ready)) return;
+  if (std::ranges::none_of(status.peers, ready)) return;
   TransferLeadership(hand_over.to, [](const absl::Status&) {});
 }
 

@@ -90,6 +90,22 @@ TEST(NodeSplit, BothHalvesServeOnAllMembers) {
   EXPECT_EQ(rig.Get(2, Upper(1)), "up");
 }
 
+TEST(NodeSplit, AStoppingLeaderPrefersAMemberThatHasFinishedTheSplit) {
+  for (const uint64_t offset : {0, 1}) {
+    NodeRig rig(1);
+    rig.StartAll();
+    ASSERT_TRUE(rig.RunUntil([&] { return IsEverywhere(rig, kParent); }));
+    const uint64_t leader = rig.LeaderOf();
+    const uint64_t slow = (leader + offset) % 3 + 1;
+    rig.sequences(slow).Hold(SequenceSource::Use::kApply);
+    ASSERT_TRUE(SplitInTheMiddle(rig));
+    rig.RunUntil([] { return false; }, milliseconds(500));
+    rig.node(leader)->Stop(seconds(5), [] {});
+    ASSERT_TRUE(rig.RunUntil([&] { return rig.LeaderOf() != 0 && rig.LeaderOf() != leader; }));
+    EXPECT_NE(rig.LeaderOf(), slow);
+  }
+}
+
 TEST(NodeSplit, IsRefusedByWhomItCannotBe) {
   NodeRig rig(2);
   rig.StartAll();
