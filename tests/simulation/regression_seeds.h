@@ -68,6 +68,8 @@ inline constexpr RegressionSeed kClusterRegressions[] = {
 };
 
 inline constexpr RegressionSeed kStoreRegressions[] = {
+    {1798686468697, "the balancer made a member the leader while it was still busy with a split"},
+    {1798686469664, "the checker had no clock for the expired keys of an outage"},
     {1798674397131, "after a split inside a command, the other half's events divided it"},
     {1798673711650, "a read that met a lock before its replica knew of it was retried in a loop"},
     {1798673707699, "a quiet shard dropped the log behind each slow snapshot, for ever"},

@@ -299,7 +299,10 @@ void KeyOracle::Change(size_t commit, const std::string& key, const KeyState& st
                        NumberRange version) {
   timeline_.Change(commit, key, state, version);
   expiring_.erase(key);
-  if (state != nullptr && state->deadline_ms != 0) expiring_.emplace(key, state);
+  if (state == nullptr || state->deadline_ms == 0) return;
+  expiring_.emplace(key, state);
+  // The checkers need the clock of its slot, which may be none that the callers use.
+  keys_of_slots_.emplace(sharding::SlotOf(key), key);
 }
 
 std::string KeyOracle::Overdue(Duration time, Duration since) const {
