@@ -61,7 +61,7 @@ struct WatchEvent {
 // A watch reports the changes that follow its first batch, so wait for that one before you rely on
 // seeing a write. The first batch may have no events.
 struct WatchBatch {
-  // The events of one hash slot are in order, and those of one command are adjacent. A transaction
+  // Within one hash slot, events are in order, and those of one command are adjacent. A transaction
   // across slots may arrive in several batches.
   std::vector<WatchEvent> events{};
   // The position after these events. It is empty while the initial state is being sent.
