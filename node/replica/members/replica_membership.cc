@@ -129,7 +129,7 @@ void ReplicaMembership::Obey(const HandOver& hand_over) {
   // The metadata shard may name a node that has just died. A transfer blocks writes until it is
   // given up, and the order would be repeated.
   const auto ready = [&](const raft::PeerProgress& peer) {
-    // A leader that cannot get past the split itself is no better than the peer.
+    // While the leader has not finished the split either, waiting for the peer gains nothing.
     return peer.member.node == hand_over.to && KeepsUp(status, peer.member) &&
            (HasFinishedSplit(peer, shared_.applied) || shared_.applied.StandsAtSplit());
   };

@@ -301,7 +301,7 @@ void KeyOracle::Change(size_t commit, const std::string& key, const KeyState& st
   expiring_.erase(key);
   if (state == nullptr || state->deadline_ms == 0) return;
   expiring_.emplace(key, state);
-  // The checkers need the clock of its slot, which may be none that the callers use.
+  // The checkers need the clock of the key's slot, even if no caller uses that slot.
   keys_of_slots_.emplace(sharding::SlotOf(key), key);
 }
 
