@@ -68,6 +68,7 @@ inline constexpr RegressionSeed kClusterRegressions[] = {
 };
 
 inline constexpr RegressionSeed kStoreRegressions[] = {
+    {1798702230916, "a watch waited for a lost renewal until its range had lapsed"},
     {1798690457933, "the healing missed a replica that a disk error stopped only afterwards"},
     {1798686468697, "the balancer made a member the leader while it was still busy with a split"},
     {1798686469664, "the checker had no clock for the expired keys of an outage"},

@@ -75,8 +75,13 @@ auto RangeWatch::AnswerTo(const Part& part, size_t weight,
 void RangeWatch::Renew(Part& part) {
   part.is_renewing = true;
   const kv::KeepHistory keep{range_.from(), range_.to(), part.position.slots.first};
+  node::RequestContext request = ContextOfWatchRequest(Now());
+  // A lost renewal must be retried before the range lapses, however short the retention is.
+  if (part.stage != Stage::kRegistering) {
+    request.deadline = std::min(request.deadline, Now() + 2 * context_.options.renew_interval);
+  }
   context_.node.Write(
-      {.context = ContextOfWatchRequest(Now()),
+      {.context = std::move(request),
        .command = MakeBytes(kv::EncodeCommand({.operation = keep, .user = auth_->user()}))},
       AnswerTo(part, RequestQueue::kWrite, &RangeWatch::OnRenewed));
 }

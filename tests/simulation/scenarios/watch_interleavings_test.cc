@@ -139,6 +139,31 @@ class WatchedTxns : public TwoShards {
   std::deque<Consumer> consumers_;
 };
 
+TEST_F(WatchedTxns, ALostRenewalIsRetriedWithinTheShortestRetention) {
+  const Duration retention = seconds(1);
+  MetricsRegistry registry;
+  server::WatchHub hub(node_, gateway_, registry, {.renew_interval = retention / 6});
+  v1::WatchRequest request;
+  request.set_key(x_);
+  Consumer consumer;
+  consumer.watch = hub.Open(
+      request, std::make_shared<server::AuthContext>(nullptr, server::CallerCredentials()));
+  consumer.Read();
+  world_.RunFor(retention / 10);
+  ASSERT_TRUE(consumer.last.synced());
+
+  int renewals = 0;
+  node_.on_write = [&](const node::WriteRequest& lost, node::WriteDone done) {
+    ++renewals;
+    executor_.PostAt(lost.context.deadline, [answer = std::move(done)]() mutable {
+      answer({.error = node::DeadlineExceeded(node::Outcome::kUnknown)});
+    });
+  };
+  world_.RunFor(retention / 2);
+  EXPECT_EQ(renewals, 2);
+  EXPECT_TRUE(consumer.error.ok());
+}
+
 TEST_F(WatchedTxns, AListingKeepsAKeyThatAnOpenTransactionWritesOverAnExpiredRow) {
   for (const int version : {3, 4}) {
     if (version == 4) other_.UseVersion4();
