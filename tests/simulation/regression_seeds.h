@@ -67,6 +67,10 @@ inline constexpr RegressionSeed kClusterRegressions[] = {
     {559, "a crashed sender's snapshot kept the slot that a shard needed to regain a majority"},
 };
 
+inline constexpr RegressionSeed kCoordinationRegressions[] = {
+    {306, "the checker rejected a pipeline's commit of which only the first reply arrived"},
+};
+
 inline constexpr RegressionSeed kStoreRegressions[] = {
     {1798702230916, "a watch waited for a lost renewal until its range had lapsed"},
     {1798690457933, "the healing missed a replica that a disk error stopped only afterwards"},

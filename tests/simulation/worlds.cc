@@ -24,7 +24,7 @@ std::vector<NamedWorld> AllWorlds() {
       {"scrub", RunScrubWorld, RequiredScrubMarks(), 20, kScrubRegressions},
       {"upgrade", RunUpgradeWorld, RequiredUpgradeMarks(), 20},
       {"expiry", store_with({kTtls, kRedis})},
-      {"coordination", store_with({kTtls, kLeases, kWatches})},
+      {"coordination", store_with({kTtls, kLeases, kWatches}), {}, 0, kCoordinationRegressions},
       {"transactions", store_with({kTtls, kTransactions, kSnapshotReads})},
       {"users", store_with({kUsers})},
   };

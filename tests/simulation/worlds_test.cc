@@ -23,6 +23,12 @@ std::vector<NamedWorld> TestedWorlds() {
   return worlds;
 }
 
+std::vector<NamedWorld> WorldsWithRegressions() {
+  std::vector<NamedWorld> worlds = AllWorlds();
+  std::erase_if(worlds, [](const NamedWorld& world) { return world.regressions.empty(); });
+  return worlds;
+}
+
 class WorldSweep : public ::testing::TestWithParam<NamedWorld> {};
 
 TEST_P(WorldSweep, EverySeedKeepsItsPromisesAndReplays) {
@@ -39,14 +45,19 @@ TEST_P(WorldSweep, EverySeedKeepsItsPromisesAndReplays) {
   EXPECT_THAT(summary.Missing(world.required_marks), ::testing::IsEmpty());
 }
 
-TEST_P(WorldSweep, SeedsThatFailedOncePass) {
+INSTANTIATE_TEST_SUITE_P(, WorldSweep, ::testing::ValuesIn(TestedWorlds()),
+                         [](const auto& tested) { return tested.param.name; });
+
+class WorldRegressions : public WorldSweep {};
+
+TEST_P(WorldRegressions, SeedsThatFailedOncePass) {
   for (const RegressionSeed& known : GetParam().regressions) {
     EXPECT_EQ(GetParam().run({.seed = known.seed}).failure, "")
         << known.seed << ": " << known.found;
   }
 }
 
-INSTANTIATE_TEST_SUITE_P(, WorldSweep, ::testing::ValuesIn(TestedWorlds()),
+INSTANTIATE_TEST_SUITE_P(, WorldRegressions, ::testing::ValuesIn(WorldsWithRegressions()),
                          [](const auto& tested) { return tested.param.name; });
 
 TEST(ClusterSweep, HistoriesAreValidWhenTheyAreReadBack) {

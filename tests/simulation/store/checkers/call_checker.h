@@ -31,7 +31,7 @@ struct Chain {
   std::set<std::string> writable;  // the keys that it may change
   Fate fate = Fate::kDone;
   StepContext context;
-  // Scripts with the same number here may share a commit. 0: the chain commits alone.
+  // Chains with the same number here may share a commit. 0: the chain commits alone.
   uint64_t batch = 0;
   // A stale read may show any state of this key's rows since `stale_since`.
   std::string stale_key;
