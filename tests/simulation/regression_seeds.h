@@ -68,7 +68,7 @@ inline constexpr RegressionSeed kClusterRegressions[] = {
 };
 
 inline constexpr RegressionSeed kCoordinationRegressions[] = {
-    {306, "the checker rejected a pipeline's commit of which only the first reply arrived"},
+    {306, "the checker failed when a connection broke between two replies for the same commit"},
 };
 
 inline constexpr RegressionSeed kStoreRegressions[] = {

@@ -17,15 +17,12 @@
 namespace flotilla::simulation {
 namespace {
 
-std::vector<NamedWorld> TestedWorlds() {
-  std::vector<NamedWorld> worlds = AllWorlds();
-  std::erase_if(worlds, [](const NamedWorld& world) { return world.tested_percent == 0; });
-  return worlds;
-}
+bool IsNotSwept(const NamedWorld& world) { return world.tested_percent == 0; }
+bool HasNoRegressions(const NamedWorld& world) { return world.regressions.empty(); }
 
-std::vector<NamedWorld> WorldsWithRegressions() {
+std::vector<NamedWorld> WorldsExcept(bool (*is_excluded)(const NamedWorld&)) {
   std::vector<NamedWorld> worlds = AllWorlds();
-  std::erase_if(worlds, [](const NamedWorld& world) { return world.regressions.empty(); });
+  std::erase_if(worlds, is_excluded);
   return worlds;
 }
 
@@ -45,7 +42,7 @@ TEST_P(WorldSweep, EverySeedKeepsItsPromisesAndReplays) {
   EXPECT_THAT(summary.Missing(world.required_marks), ::testing::IsEmpty());
 }
 
-INSTANTIATE_TEST_SUITE_P(, WorldSweep, ::testing::ValuesIn(TestedWorlds()),
+INSTANTIATE_TEST_SUITE_P(, WorldSweep, ::testing::ValuesIn(WorldsExcept(IsNotSwept)),
                          [](const auto& tested) { return tested.param.name; });
 
 class WorldRegressions : public WorldSweep {};
@@ -57,7 +54,7 @@ TEST_P(WorldRegressions, SeedsThatFailedOncePass) {
   }
 }
 
-INSTANTIATE_TEST_SUITE_P(, WorldRegressions, ::testing::ValuesIn(WorldsWithRegressions()),
+INSTANTIATE_TEST_SUITE_P(, WorldRegressions, ::testing::ValuesIn(WorldsExcept(HasNoRegressions)),
                          [](const auto& tested) { return tested.param.name; });
 
 TEST(ClusterSweep, HistoriesAreValidWhenTheyAreReadBack) {

@@ -95,8 +95,10 @@ class WatchedTxns : public TwoShards {
     request.set_cursor(cursor);
     request.set_initial_state(lists);
     request.set_progress_interval_ms(200);
-    Consumer& consumer = consumers_.emplace_back();
-    consumer.watch = hub_.Open(
+    return Start(consumers_.emplace_back(), hub_, request);
+  }
+  Consumer& Start(Consumer& consumer, server::WatchHub& hub, const v1::WatchRequest& request) {
+    consumer.watch = hub.Open(
         request, std::make_shared<server::AuthContext>(nullptr, server::CallerCredentials()));
     consumer.Read();
     world_.RunFor(milliseconds(30));
@@ -146,9 +148,7 @@ TEST_F(WatchedTxns, ALostRenewalIsRetriedWithinTheShortestRetention) {
   v1::WatchRequest request;
   request.set_key(x_);
   Consumer consumer;
-  consumer.watch = hub.Open(
-      request, std::make_shared<server::AuthContext>(nullptr, server::CallerCredentials()));
-  consumer.Read();
+  Start(consumer, hub, request);
   world_.RunFor(retention / 10);
   ASSERT_TRUE(consumer.last.synced());
 

@@ -81,13 +81,11 @@ void RecordPipeline(Request& request, const std::vector<Words>& commands, const 
   }
   request.End(best, absl::StrJoin(replies, ""));
   const std::set<std::string> writable = KeysOfAll(commands, true);
-  const uint64_t pipeline = uint64_t{1} << 32 | request.first_chain();
   for (const auto& [kind, indexes] : chains) {
     Chain& chain = request.Add(nullptr, writable, kind.second);
     chain.context.bypasses_log = writable.empty();
-    // The connection can break between the replies to commands that have shared a commit.
-    if (!writable.empty() && chains.contains({kind.first, Ending::kUnknown}))
-      chain.batch = pipeline << 16 | kind.first.value;
+    chain.continues_in_next = kind.second == Ending::kServed && !writable.empty() &&
+                              chains.contains({kind.first, Ending::kUnknown});
     chain.steps.clear();
     for (const size_t i : indexes)
       chain.steps.push_back(RunCommands({commands[i]}, Replies{replies[i]}, dialect));

@@ -81,7 +81,6 @@ class Request {
   const CallerContext& context() const { return context_; }
   const Moment& sent() const { return moments_.sent; }
   const Moment& answered() const { return moments_.answered; }
-  size_t first_chain() const { return first_chain_; }
 
  private:
   CallerContext& context_;

@@ -156,8 +156,12 @@ class CallChecker {
     if (trial.has_changes && trial.last_has_written) found.push_back(steps);
     if (trial.may_go_on && (trial.last_has_written || steps.size() > 1)) {
       const Chain& chain = chains_[next.chain];
-      if (next.step + 1 < chain.steps.size())
+      if (next.step + 1 < chain.steps.size()) {
         Extend(steps, {next.chain, next.step + 1}, commit, found);
+      } else if (chain.continues_in_next) {
+        for (size_t step = 0; step < chains_[next.chain + 1].steps.size(); ++step)
+          Extend(steps, {next.chain + 1, step}, commit, found);
+      }
       for (size_t i = 0; i < open_.size() && chain.batch != 0; ++i) {
         if (MayJoin(steps, open_[i])) Extend(steps, {open_[i], 0}, commit, found);
       }

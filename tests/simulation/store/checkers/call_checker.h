@@ -31,8 +31,11 @@ struct Chain {
   std::set<std::string> writable;  // the keys that it may change
   Fate fate = Fate::kDone;
   StepContext context;
-  // Chains with the same number here may share a commit. 0: the chain commits alone.
+  // Scripts with the same number here may share a commit. 0: the chain commits alone.
   uint64_t batch = 0;
+  // The next chain of the history has the unanswered commands of the same pipeline and slot. They
+  // may share this chain's last commit, because a connection can break between two replies.
+  bool continues_in_next = false;
   // A stale read may show any state of this key's rows since `stale_since`.
   std::string stale_key;
   Duration stale_since{};

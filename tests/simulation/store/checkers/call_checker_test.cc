@@ -112,6 +112,22 @@ TEST_F(CallCheckerTest, OnlyTheScriptsOfOneBatchShareACommit) {
   EXPECT_EQ(Check(), "");
 }
 
+TEST_F(CallCheckerTest, UnansweredCommandsMayShareACommitWithTheAnsweredOnes) {
+  Store({{"a", "1"}, {"b", "1"}});
+  Call(0, 1, {{set_, ok_}});
+  Call(0, 1, {{{"set", "b", "1"}, ""}});
+  EXPECT_THAT(Check(), StartsWith("impossible write"));
+  history_.chains[0].continues_in_next = true;
+  EXPECT_EQ(Check(), "");
+}
+
+TEST_F(CallCheckerTest, UnansweredCommandsDoNotOvertakeTheAnsweredOnesInACommit) {
+  Store({{"a", "1"}, {"b", "2"}});
+  Call(0, 1, {{set_, ok_}}).continues_in_next = true;
+  Call(0, 1, {{{"mset", "a", "2", "b", "2"}, ""}});
+  EXPECT_THAT(Check(), StartsWith("impossible write"));
+}
+
 TEST_F(CallCheckerTest, ASumFitsItsParts) {
   Store({{"a", "1"}});
   Call(0, 1, {{set_, ok_}});
