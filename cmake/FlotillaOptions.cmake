@@ -50,6 +50,10 @@ if(FLOTILLA_SANITIZE)
   add_compile_options(-fsanitize=${FLOTILLA_SANITIZE} -fno-sanitize-recover=all)
   add_link_options(-fsanitize=${FLOTILLA_SANITIZE})
 endif()
+set(FLOTILLA_NO_SANITIZE "" CACHE STRING "Checks to leave out, as -fno-sanitize= takes them")
+if(FLOTILLA_NO_SANITIZE)
+  add_compile_options(-fno-sanitize=${FLOTILLA_NO_SANITIZE})
+endif()
 
 # Hardening makes a memory error harder to exploit. The sanitizers bring checks of their own.
 include(CheckPIESupported)

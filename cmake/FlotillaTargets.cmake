@@ -74,7 +74,7 @@ function(flotilla_test folder)
   if(FLOTILLA_SANITIZE MATCHES undefined)
     target_compile_options(${folder}_test PRIVATE -fno-sanitize=undefined)
   endif()
-  # All binaries of one label: what a sanitizer build needs is not everything.
+  # Builds what `ctest -L <label>` runs.
   if(NOT TARGET flotilla_${arg_LABEL}_tests)
     add_custom_target(flotilla_${arg_LABEL}_tests)
   endif()

@@ -23,9 +23,9 @@ LAST_RELEASE = {"FROM": "last"}
 # These hold answers to bounds of 100 ms to a second, so no other cluster runs beside them.
 TIMED = ("test_any_node.py", "test_failover.py")
 
+LABELS = ("unit", "grpc", "simulation")
 # The simulator's seeds are fixed, so that a result is about the tree and not about luck.
-SEEDS = {"release": 1000, "asan": 100, "tsan": 20}
-ASAN_SEEDS_IN_CI = 40
+SEEDS = {"release": 1000, "asan": 100, "asan-ci": 40, "tsan": 20}
 ASAN_OPTIONS = "detect_stack_use_after_return=1:strict_string_checks=1"
 # Recording a whole stack for each allocation costs a tenth of the time. A simulation is
 # deterministic, so running the failed test alone gives the same report with whole stacks.
@@ -36,6 +36,10 @@ SANITIZER_OPTIONS = {
     "TSAN_OPTIONS": "halt_on_error=1:second_deadlock_stack=1:"
                     f"suppressions={ROOT}/tests/tsan_suppressions.txt",
 }
+# CI leaves the regression seeds, the scenarios and the tests of test tools to make test-asan.
+ASAN_CI_OPTIONS = {**SIMULATION_OPTIONS, "GTEST_FILTER": "-WorldRegressions.*"}
+NOT_IN_ASAN_CI = ("scenarios_test", "bench_test", "chaos_programs_test", "history_test",
+                  "simulation_test", "store_checkers_test")
 
 
 def build(preset: str, name: str, *targets: str, needs: Sequence[Job] = ()) -> Job:
@@ -43,22 +47,24 @@ def build(preset: str, name: str, *targets: str, needs: Sequence[Job] = ()) -> J
                Result.BUILD, Lane.BACKGROUND, CORES, needs)
 
 
-def configure(preset: str) -> pathlib.Path:
-    """Returns the list of GoogleTest binaries that CMake writes: a label and a path a line."""
+def gtest_binaries(preset: str, labels: Sequence[str]) -> dict[pathlib.Path, str]:
+    """Configures the build, and returns the GoogleTest binaries to run with their labels."""
     subprocess.run(["scripts/build", preset, "--configure"], cwd=ROOT, check=True)
-    return ROOT / "build" / preset / "test_binaries.txt"
+    lines = (ROOT / "build" / preset / "test_binaries.txt").read_text().splitlines()
+    listed = {pathlib.Path(path): label for label, path in (line.split(" ", 1) for line in lines)}
+    omitted = NOT_IN_ASAN_CI if preset == "asan-ci" else ()
+    return {binary: label for binary, label in listed.items()
+            if label in labels and binary.name not in omitted}
 
 
 def gtests(preset: str, labels: Sequence[str], built: Job, seeds: str | None) -> Iterator[Job]:
     """A process for each binary, since starting one for each test costs more than the tests."""
     environment = {"FLOTILLA_SIM_SEEDS": seeds or str(SEEDS[preset]), **SANITIZER_OPTIONS}
+    if preset == "asan-ci":
+        environment |= ASAN_CI_OPTIONS
     scale = max(1, int(seeds or 0) / SEEDS[preset])
     suffix = "" if preset == "release" else f" ({preset})"
-    for line in configure(preset).read_text().splitlines():
-        label, path = line.split(" ", 1)
-        if label not in labels:
-            continue
-        binary = pathlib.Path(path)
+    for binary, label in gtest_binaries(preset, labels).items():
         lane, shards, options = Lane.FOREGROUND, 1, environment
         if label == "simulation":
             lane, shards, options = Lane.BACKGROUND, 4 * CORES, environment | SIMULATION_OPTIONS
@@ -116,22 +122,16 @@ class Catalogue:
             Job("docs", "make docs-test", ["scripts/run", "docs-test"], Result.ONE_TEST,
                 needs=[self.everything], seconds_max=INTEGRATION_SECONDS_MAX, may_skip=True),
             chaos, *python_tests(self.everything),
-            *gtests("release", ["unit", "grpc", "simulation"], self.everything, self.seeds),
+            *gtests("release", LABELS, self.everything, self.seeds),
         ]
 
     def sanitized(self, preset: str, *labels: str) -> list[Job]:
-        built = build(preset, f"the tests ({preset})", *(f"flotilla_{x}_tests" for x in labels))
+        targets = [binary.name for binary in gtest_binaries(preset, labels)]
+        built = build(preset, f"the tests ({preset})", *targets)
         return [built, *gtests(preset, labels, built, self.seeds)]
 
     def asan(self) -> list[Job]:
-        return self.sanitized("asan", "unit", "grpc", "simulation")
-
-    def asan_for_ci(self) -> list[Job]:
-        """Leaves the scenarios, and more seeds of each world, to make release-check."""
-        built = build("asan", "the tests (asan)", "flotilla_unit_tests", "flotilla_grpc_tests",
-                      "flotilla_simulation_test")
-        jobs = gtests("asan", ["unit", "grpc", "simulation"], built, str(ASAN_SEEDS_IN_CI))
-        return [built, *(job for job in jobs if not job.name.startswith("scenarios_test"))]
+        return self.sanitized("asan", *LABELS)
 
     def tsan(self) -> list[Job]:
         # gRPC is not built with the sanitizer, which would see none of its synchronisation.
@@ -151,7 +151,7 @@ class Catalogue:
                     Result.LAST_LINE, Lane.BACKGROUND, CORES)]
 
     def ci(self) -> list[Job]:
-        return self.test() + self.upgrade_asan_and_lint(self.asan_for_ci())
+        return self.test() + self.upgrade_asan_and_lint(self.sanitized("asan-ci", *LABELS))
 
     def rest(self) -> list[Job]:
         """What make test-all adds to make test. Each job also needs a part in release_check.py."""
