@@ -54,7 +54,7 @@ kubernetes-test:    ## the Kubernetes manifests: their types, and their commands
 ## Benchmarks (docs/performance.md)
 bench:              ## the headline figures beside etcd (ROUNDS=3)
 bench-smoke:        ## a short benchmark beside etcd
-bench-real:         ## large data, TTLs, light loads and a long run (ONLY=ttl, SCALE=0.05)
+bench-real:         ## large data, many shards and processes, TTLs (ONLY=growth, SCALE=0.05)
 bench-full:         ## every dimension, with pictures; it resumes (ONLY=shards,ycsb)
 bench-redis:        ## commands and scripts, beside one Redis (ROUNDS=3, RUN_S=3, ONLY=lock)
 bench-coordination: ## watches, leases and locks, beside etcd (ROUNDS=3)

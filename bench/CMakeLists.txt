@@ -22,6 +22,7 @@ flotilla_library(bench_load
   SOURCES
     load/coordination_loads.cc
     load/deliveries.cc
+    load/echo.cc
     load/etcd_coordinator.cc
     load/flotilla_coordinator.cc
     load/flotilla_store.cc
@@ -39,6 +40,7 @@ flotilla_library(bench_load
     load/coordination_loads.h
     load/coordinator.h
     load/deliveries.h
+    load/echo.h
     load/flotilla_store.h
     load/load.h
     load/probe_load.h

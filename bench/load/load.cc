@@ -7,6 +7,7 @@
 #include <thread>
 #include <utility>
 
+#include "absl/functional/function_ref.h"
 #include "base/mutex.h"
 #include "base/posix/posix_clock.h"
 #include "base/status_macros.h"
@@ -177,13 +178,13 @@ std::unique_ptr<Callers> StartCallers(Run& run, const LoadOptions& options) {
   return std::make_unique<EventCallers>(run, options.callers);
 }
 
-absl::Status Measure(Run& run, const LoadOptions& options, LoadResult& result) {
-  std::this_thread::sleep_for(options.warm_up);
+absl::Status Measure(Run& run, const LoadOptions& options, LoadResult& result,
+                     absl::FunctionRef<void()> span) {
   FLOTILLA_ASSIGN_OR_RETURN(const Duration servers_before, CpuTimeOf(options.servers));
   const Duration generator_before = OwnCpuTime();
   result.seconds.resize(options.measured / std::chrono::seconds(1));
   run.Begin();
-  std::this_thread::sleep_for(options.measured);
+  span();
   run.End();
   FLOTILLA_ASSIGN_OR_RETURN(const Duration servers_after, CpuTimeOf(options.servers));
   result.server_cpu = servers_after - servers_before;
@@ -197,13 +198,15 @@ absl::Status RunLoad(Store& store, const Workload& workload, const LoadOptions& 
                      LoadResult* result) {
   Run run(store, workload, options, *result);
   if (options.operations > 0) {
-    run.Begin();
-    StartCallers(run, options)->Join();
-    run.End();
+    FLOTILLA_RETURN_IF_ERROR(
+        Measure(run, options, *result, [&] { StartCallers(run, options)->Join(); }));
+    result->seconds.resize(std::min(result->span, options.measured) / std::chrono::seconds(1));
     return absl::OkStatus();
   }
   const std::unique_ptr<Callers> callers = StartCallers(run, options);
-  absl::Status measured = Measure(run, options, *result);
+  std::this_thread::sleep_for(options.warm_up);
+  absl::Status measured =
+      Measure(run, options, *result, [&] { std::this_thread::sleep_for(options.measured); });
   run.Stop();
   callers->Join();
   return measured;

@@ -32,7 +32,8 @@ struct LoadOptions {
   // Above zero the loop is open, and `style` and `callers` are unused. Latency then counts from
   // the moment at which an operation was due, so a stall shows in full.
   double per_second = 0;
-  // Above zero the load makes so many operations, and the two durations are unused.
+  // Above zero the load makes so many operations, without a warm-up. Its single seconds are
+  // reported up to `measured`.
   uint64_t operations = 0;
   // Loads with the same seed draw the same keys, so the first would warm the caches for the second.
   uint32_t seed = 0;

@@ -18,6 +18,7 @@
 #include "absl/strings/str_join.h"
 #include "base/status_macros.h"
 #include "bench/load/coordination_loads.h"
+#include "bench/load/echo.h"
 #include "bench/load/flotilla_store.h"
 #include "bench/load/load.h"
 #include "bench/load/probe_load.h"
@@ -48,6 +49,8 @@ struct Arguments {
   double warm_up_seconds = 2;
   double seconds = 5;
   double ttl_seconds = 0;
+  double begin_at = 0;
+  bool serves_echo = false;
   bool stale = false;
   ClientOptions client;
   WorkloadOptions workload;
@@ -65,7 +68,9 @@ void Describe(CLI::App& app, Arguments& arguments) {
                                                            {"events", CallStyle::kEvents}};
   static const std::map<std::string, ValueKind> kValues = {{"noise", ValueKind::kNoise},
                                                            {"json", ValueKind::kJson}};
-  app.add_option("--store", arguments.store)->check(CLI::IsMember({"flotilla", "unary", "etcd"}));
+  app.add_option("--store", arguments.store)
+      ->check(CLI::IsMember({"flotilla", "unary", "etcd", "echo"}));
+  app.add_flag("--serve-echo", arguments.serves_echo, "be the server for --store echo");
   app.add_option("--endpoints", arguments.endpoints, "host:port,...")->delimiter(',')->required();
   app.add_option("--connections", arguments.connections, "etcd, unary: TCP connections")
       ->check(CLI::PositiveNumber);
@@ -104,6 +109,8 @@ void Describe(CLI::App& app, Arguments& arguments) {
   app.add_option("--seed", arguments.load.seed, "another seed draws other keys");
   app.add_option("--warm-up", arguments.warm_up_seconds, "seconds");
   app.add_option("--seconds", arguments.seconds, "measured")->check(CLI::PositiveNumber);
+  app.add_option("--begin-at", arguments.begin_at, "the Unix time at which the warm-up ends");
+  app.add_option("--operations", arguments.load.operations, "end after so many");
   app.add_option("--server-pids", arguments.load.servers, "whose CPU time is measured")
       ->delimiter(',');
   app.add_option("--scale", arguments.scale.step, "flotilla: one step on --keys checked rows")
@@ -138,6 +145,7 @@ absl::StatusOr<std::unique_ptr<Store>> Connect(const Arguments& arguments) {
   if (arguments.workload.fill_batch > 1) {
     return absl::InvalidArgumentError("--fill-batch needs --store etcd");
   }
+  if (arguments.store == "echo") return NewEchoStore(arguments.endpoints);
   if (arguments.store == "unary") return NewUnaryFlotillaStore(unary);
   FLOTILLA_ASSIGN_OR_RETURN(std::unique_ptr<Client> client, ConnectClient(arguments));
   return std::make_unique<FlotillaStore>(
@@ -252,9 +260,17 @@ absl::Status RunAndReport(Arguments arguments) {
   arguments.workload.ttl =
       std::chrono::ceil<std::chrono::milliseconds>(FromSeconds(arguments.ttl_seconds));
   const Workload workload(arguments.workload);
-  arguments.load.operations = workload.Length();
+  if (arguments.load.operations > 0) {
+    arguments.load.measured = std::chrono::hours(1);
+  } else {
+    arguments.load.operations = workload.Length();
+  }
 
   const auto store = Connect(arguments);
+  if (arguments.begin_at > 0) {
+    arguments.load.warm_up =
+        FromSeconds(arguments.begin_at) - std::chrono::system_clock::now().time_since_epoch();
+  }
   absl::Status status = store.status();
   LoadResult result;
   if (store.ok() && !(*store)->Takes(mix.usual)) {
@@ -270,14 +286,19 @@ absl::Status RunAndReport(Arguments arguments) {
   return status;
 }
 
+absl::Status RunChosenMode(const Arguments& arguments) {
+  if (arguments.serves_echo) return ServeEcho(arguments.endpoints.front());
+  if (!arguments.scale.step.empty() || arguments.probes_per_second > 0)
+    return RunScaleOrProbe(arguments);
+  return RunAndReport(arguments);
+}
+
 int Main(int argc, char** argv) {
   Arguments arguments;
   CLI::App app("Measures a key-value store under load.");
   Describe(app, arguments);
   CLI11_PARSE(app, argc, argv);
-  const absl::Status status = !arguments.scale.step.empty() || arguments.probes_per_second > 0
-                                  ? RunScaleOrProbe(arguments)
-                                  : RunAndReport(arguments);
+  const absl::Status status = RunChosenMode(arguments);
   if (status.ok()) return 0;
   std::fprintf(stderr, "load_generator: %s\n", status.ToString().c_str());
   return 1;

@@ -9,13 +9,15 @@ Report = dict[str, Any]
 
 @dataclasses.dataclass(frozen=True)
 class Case:
-    # "flotilla" through its C++ client, the same by "unary" gRPC calls, or "etcd".
+    # "flotilla" through its C++ client, the same by "unary" gRPC calls, "etcd", or a bare "echo".
     store: str = "flotilla"
     nodes: int = 3
     flags: tuple[str, ...] = ()  # of flotillad; none: the cluster as it comes
     workload: str = "put"
     style: str = "events"
-    callers: int = 256
+    processes: int = 1
+    callers: int = 256  # in each process
+    operations: int = 0  # above 0 the load ends after so many, in place of `seconds`
     rate: int = 0  # above 0 the loop is open
     pending_bytes: int = 256 << 20  # what the C++ client admits; this is its default
     keys: int = 100_000
@@ -37,19 +39,22 @@ class Case:
     connections: int = 16  # of etcd and of unary calls
 
     def on_etcd(self) -> "Case":
-        return dataclasses.replace(self, store="etcd", style="events", flags=())
+        connections = max(1, self.connections // self.processes)
+        return dataclasses.replace(self, store="etcd", style="events", flags=(),
+                                   connections=connections)
 
     def with_shards(self, shards: int) -> "Case":
         return dataclasses.replace(self, flags=(*self.flags, f"--shards={shards}"))
 
     def fill(self) -> "Case":
         return dataclasses.replace(self, workload="fill", style="events", rate=0, events=(),
-                                   callers=max(1, 1024 // self.fill_batch), may_fail=False)
+                                   callers=max(1, 1024 // self.fill_batch), may_fail=False,
+                                   processes=1)
 
     def load_arguments(self) -> list[str]:
         names = ("store", "workload", "style", "callers", "rate", "keys", "value_bytes", "warm_up",
                  "seconds", "pending_bytes", "values", "first_key", "ttl", "seed", "fill_batch",
-                 "coordination", "watchers", "share_streams", "connections")
+                 "coordination", "watchers", "share_streams", "connections", "operations")
         return [f"--{name.replace('_', '-')}={getattr(self, name)}" for name in names]
 
 

@@ -1,5 +1,7 @@
 """Runs one case once, on a cluster of its own or on one that is given."""
 
+import contextlib
+import dataclasses
 import json
 import os
 import subprocess
@@ -12,7 +14,9 @@ from chaos.clusters.node import PROGRAMS
 
 QUIET_SECONDS_MAX = 3
 # A load gets this long beyond its own duration; a fill has only this.
-GRACE_SECONDS = 900
+GRACE_SECONDS = 1800
+# Loading the program takes this long, while the processes before it keep the cores busy.
+PROCESS_START_SECONDS = 0.05
 
 
 def measure(case: Case) -> Report:
@@ -78,19 +82,43 @@ def _with_costs(case: Case, target: targets.Target, flush: bool = False) -> Repo
 
 
 def _load(case: Case, target: targets.Target, arguments: list[str]) -> Report:
-    command = [f"{PROGRAMS}/load_generator", *case.load_arguments(), *target.arguments, *arguments]
-    with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as generator:
-        try:
-            events = _cause_events(case, target)
-            output, _ = generator.communicate(timeout=case.warm_up + case.seconds + GRACE_SECONDS)
-        finally:
-            generator.kill()
-    if generator.returncode != 0:
-        raise RuntimeError(f"the load generator ended with {generator.returncode}: {case}")
-    report: Report = {**json.loads(output), "events": events}
+    if case.processes > 1:
+        begin = time.time() + case.warm_up + PROCESS_START_SECONDS * case.processes
+        arguments = [*arguments, f"--begin-at={begin}"]
+    with contextlib.ExitStack() as stack:
+        generators = []
+        for number in range(case.processes):
+            own = dataclasses.replace(case, seed=case.seed * case.processes + number)
+            generators.append(stack.enter_context(subprocess.Popen(
+                [f"{PROGRAMS}/load_generator", *own.load_arguments(), *target.arguments,
+                 *arguments], stdout=subprocess.PIPE, text=True)))
+            stack.callback(generators[-1].kill)
+        events = _cause_events(case, target)
+        outputs = [generator.communicate(timeout=case.warm_up + case.seconds + GRACE_SECONDS)[0]
+                   for generator in generators]
+    for generator in generators:
+        if generator.returncode != 0:
+            raise RuntimeError(f"the load generator ended with {generator.returncode}: {case}")
+    report = {**combined([json.loads(output) for output in outputs]), "events": events}
     if not report["operations"] or (report["failures"] and not case.may_fail):
         raise RuntimeError(f"{report['failures']} calls failed ({report['first_failure']}): {case}")
     return report
+
+
+def combined(reports: list[Report]) -> Report:
+    """The report of processes that ran together. Its latencies are those of the slowest one."""
+    if len(reports) == 1:
+        return reports[0]
+    whole = {name: sum(report[name] for report in reports) for name in (
+        "callers", "operations", "failures", "unmeasured_failures", "per_s", "started")}
+    whole |= {name: max(report[name] for report in reports) for name in (
+        "first_failure", "p50_ms", "p99_ms", "p999_ms", "max_ms")}
+    for name in ("generator_cpu_us", "server_cpu_us"):
+        used = sum(report[name] * report["operations"] for report in reports)
+        whole[name] = used / max(1, whole["operations"])
+    # Every process has measured the same servers.
+    whole["server_cpu_us"] /= len(reports)
+    return whole
 
 
 def _cause_events(case: Case, target: targets.Target) -> list[tuple[float, str]]:

@@ -1,6 +1,6 @@
-"""Large data, keys that expire, light loads and a long run, beside etcd where it can hold the data.
+"""Large data, many shards and processes, TTLs and long runs, beside etcd where it can take part.
 
-Usage: make bench-real [ONLY=ttl,sustained] [ROUNDS=3] [SCALE=0.05]
+Usage: make bench-real [ONLY=growth,ttl] [ROUNDS=3] [SCALE=0.05]
 The last line is JSON. real_figures.py defines its figures, and docs/performance.md the method.
 """
 
@@ -15,7 +15,7 @@ import signal
 import time
 from collections.abc import Callable, Mapping
 
-from bench.suite import machine, picture, real_figures, targets
+from bench.suite import growth, machine, picture, real_figures, targets
 from bench.suite.case import Case, Report, beside_etcd
 from bench.suite.measure import is_disturbed, measure_on, progress_line
 from bench.suite.rounds import chosen, quietness, setting
@@ -25,7 +25,7 @@ from chaos.clusters.python_api import SOURCE
 
 OUT = SOURCE / "out" / "bench-real"
 ROUNDS = 3
-MINUTES_MAX = 30
+MINUTES_MAX = 60
 SETTLE_SECONDS_MAX = 8
 # etcd's limit for a transaction. One key at a time, it needs minutes for the large fill.
 ETCD_FILL_BATCH = 128
@@ -36,6 +36,12 @@ LARGE = Case(keys=3_000_000, seconds=5)
 # These lie beyond the keys of LARGE, whose puts would remove their TTLs. They reach every shard.
 KEYS_WITH_TTL = Case(first_key=LARGE.keys, keys=1000, ttl=TTL_SECONDS).fill()
 SUSTAINED = Case(workload="insert", value_bytes=1024, seconds=240)
+ONE_SHARD = ("--shards=1", "--split-size=0", "--split-load=0")
+# These are 8 GB.
+LARGE_SHARD = Case(flags=ONE_SHARD, workload="insert", value_bytes=2500, operations=3_200_000)
+LONE_GETS = Case(workload="get", style="threads", processes=32, callers=1, filled=True)
+IDLE = Case(warm_up=3, seconds=6).with_shards(256)
+QUEUED_JOBS = 1_000_000
 # Each run of these gets a new cluster.
 SHORT = {
     "put256": beside_etcd({"put256": Case()}, " etcd") | {"unary256": Case(store="unary")},
@@ -45,12 +51,19 @@ SHORT = {
         "put_16k": Case(callers=64, value_bytes=16 << 10, seconds=6),
         "put5k": Case(rate=5000, seconds=5),
         "scan1": Case(workload="scan", callers=1, filled=True, seconds=2),
+        "scan_128shards": Case(workload="ycsb-e", callers=16, filled=True).with_shards(128),
+        "put_16procs": Case(processes=16, callers=16),
     }.items()},
+    "get_32procs": beside_etcd({"get_32procs": LONE_GETS}, " etcd") | {
+        "get_32procs echo": dataclasses.replace(LONE_GETS, store="echo", style="events",
+                                                filled=False)},
+    "put_256shards": {"put_16shards": Case(),
+                      **beside_etcd({"put_256shards": Case().with_shards(256)}, " etcd")},
 }
 # Free space that a group needs: the logs of one cluster, and its data at SCALE=1. The long run has
 # room for 50,000 puts a second.
 LOG_GB = 4
-DATA_GB = {"large": 14, "ttl": 16, "sustained": 46}
+DATA_GB = {"large": 14, "ttl": 16, "sustained": 46, "large_shard": 34}
 
 
 class Runner:
@@ -68,7 +81,8 @@ class Runner:
     def scaled(self, case: Case) -> Case:
         """A trial still has keys in every shard, and runs for whole seconds."""
         return dataclasses.replace(case, keys=max(1000, round(case.keys * self._scale)),
-                                   seconds=math.ceil(case.seconds * self._scale))
+                                   seconds=math.ceil(case.seconds * self._scale),
+                                   operations=math.ceil(case.operations * self._scale))
 
     def fill(self, target: targets.Target, case: Case) -> None:
         batch = ETCD_FILL_BATCH if case.store == "etcd" else 1
@@ -135,10 +149,41 @@ def _sustained(runner: Runner) -> None:
         runner.run("sustained", target, SUSTAINED)
 
 
+def _large_shard(runner: Runner) -> None:
+    runner.say(f"large_shard: writing {runner.scaled(LARGE_SHARD).operations:,} keys")
+    with targets.fresh(LARGE_SHARD) as target:
+        runner.run("large_shard", target, LARGE_SHARD)
+
+
+def _idle(runner: Runner) -> None:
+    runner.runs["idle_256shards"] = [growth.idle(runner.scaled(IDLE))]
+
+
+def _busy_keys(runner: Runner) -> None:
+    for _ in range(runner.rounds):
+        for name, report in growth.busy_keys(runner.scaled(Case(seconds=2)).seconds):
+            runner.runs.setdefault(name, []).append(report)
+            runner.say(f"{name:24} {report['per_s']:8.0f}/s  CPU {report['server_cpu_us']:6.1f} us")
+
+
+def _queue(runner: Runner) -> None:
+    jobs = runner.scaled(Case(keys=QUEUED_JOBS)).keys
+    runner.runs["queue"] = [growth.aged_queue(jobs, runner.say)]
+
+
 GROUPS: dict[str, Callable[[Runner], None]] = {
     **{name: functools.partial(_short, cases) for name, cases in SHORT.items()},
     "large": _large, "ttl": _ttl, "sustained": _sustained,
+    "idle": _idle, "busy_keys": _busy_keys, "queue": _queue, "large_shard": _large_shard,
 }
+# ONLY=growth stands for these.
+GROWTH = ("scan1", "scan_128shards", "put_16procs", "get_32procs", "put_256shards", "idle",
+          "busy_keys", "queue", "large_shard")
+
+
+def chosen_groups() -> list[str]:
+    names = chosen([*GROUPS, "growth"])
+    return [name for name in GROUPS if name in names or ("growth" in names and name in GROWTH)]
 
 
 def scale_setting() -> float:
@@ -189,7 +234,7 @@ def _save(conditions: Report, runs: real_figures.Runs) -> None:
 
 
 def main() -> None:
-    groups, rounds, scale = chosen(GROUPS), setting("ROUNDS", ROUNDS), scale_setting()
+    groups, rounds, scale = chosen_groups(), setting("ROUNDS", ROUNDS), scale_setting()
     require_space(groups, scale)
     anchor = targets.anchor_name()
     conditions = {"anchor": anchor, "machine": machine.describe(), "rounds": rounds, "scale": scale}

@@ -22,7 +22,10 @@ KEY_BYTES = 16
 FIRST_PART, LAST_PART = 24, 8
 LAST_LINE = ("ttl_present_share", "put_ttl_share", "get_3m_ratio", "put_16k_ratio",
              "put_16callers_ratio", "put5k_cores", "put5k_p99_ratio", "scan1_ratio", "sustained_gb",
-             "sustained_last_share", "sustained_slowest_second", "write_amplification")
+             "sustained_last_share", "sustained_slowest_second", "write_amplification",
+             "large_shard_slowest_second", "put_256shards_share", "scan_128shards_ratio",
+             "idle_256shards_percent", "queue_aged_cost", "multi_hot_share", "script_hot_share",
+             "put_16procs_ratio", "get_32procs_ratio", "get_32procs_echo_share")
 # The loads whose rates are compared, with their labels in the picture.
 RATES = {
     "put256": "puts, 256 callers",
@@ -31,11 +34,22 @@ RATES = {
     "put_json": "puts of 1 KiB of JSON, 256 callers",
     "put_16k": "puts of 16 KiB, 64 callers",
     "scan1": "scans, one caller",
+    "scan_128shards": "YCSB E on 128 shards, 16 callers",
+    "put_256shards": "puts on 256 shards, 256 callers",
+    "put_16procs": "puts, 16 processes of 16 callers",
+    "get_32procs": "gets, 32 processes of one caller",
     "put_3m": "puts on {keys:,} keys, 256 callers",
     "get_3m": "gets on {keys:,} keys, 256 callers",
 }
 # etcd has only unary calls, so one run of it serves both of Flotilla's clients.
 SHARED_ANCHORS = {"unary256": "put256"}
+# By figure: a load, and the one whose rate it is a share of.
+SHARES = {
+    "put_256shards_share": ("put_256shards", "put_16shards"),
+    "multi_hot_share": ("multi_hot", "multi_hot one slot"),
+    "script_hot_share": ("script_hot", "script_hot one slot"),
+    "get_32procs_echo_share": ("get_32procs", "get_32procs echo"),
+}
 
 
 def cores(report: Report) -> float:
@@ -70,6 +84,15 @@ def figures(runs: Runs) -> dict[str, float]:
         found["put_ttl_share"] = rates["put_ttl"] / rates["no_ttl"]
     if "sustained" in runs:
         found |= _sustained(runs["sustained"][0])
+    found |= {figure: _ratio(runs[part], runs[whole])
+              for figure, (part, whole) in SHARES.items() if part in runs}
+    for report in runs.get("idle_256shards", ()):
+        found["idle_256shards_percent"] = report["percent"]
+    for report in runs.get("queue", ()):
+        found["queue_aged_cost"] = report["last_us"] / report["first_us"]
+    for report in runs.get("large_shard", ()):
+        slowest = min(second["per_s"] for second in report["seconds"] or [report])
+        found["large_shard_slowest_second"] = slowest / report["per_s"]
     return medians([found])
 
 
@@ -85,6 +108,9 @@ def table(runs: Runs) -> Iterator[str]:
            "bytes\nare of all nodes together, and memory is of the largest node.\n")
     yield f"{'':20}" + "".join(f"{title:>10}" for title in COLUMNS)
     for name, reports in runs.items():
+        # The load generator has not measured the others.
+        if "generator_cpu_us" not in reports[0]:
+            continue
         row = medians([{title: column(report) for title, column in COLUMNS.items()}
                        for report in reports])
         yield f"{name:20}" + "".join(f"{value:>10,}" for value in row.values())

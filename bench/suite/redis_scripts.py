@@ -1,4 +1,4 @@
-"""Loads of Redis scripts: locks on many keys, and a rate limiter on one.
+"""Loads of Redis scripts: locks on many keys, a rate limiter on one, and counters on two.
 
 redis-benchmark cannot release the lock that it took, and does not check its replies. These clients
 do both. They share one thread and parse nothing but a number, to cost about as little as it does.
@@ -20,6 +20,7 @@ RELEASE = "return redis.call('get', KEYS[1]) == ARGV[1] and redis.call('del', KE
 HIT = """local hits = redis.call('incr', KEYS[1])
 if hits == 1 then redis.call('pexpire', KEYS[1], ARGV[1]) end
 return hits"""
+COUNT_BOTH = "redis.call('incr', KEYS[1]) return redis.call('incr', KEYS[2])"
 # Nothing expires during a run.
 TTL_MS = "3600000"
 LIMITER_KEY = "limiter"
@@ -70,8 +71,34 @@ def limiter(server: Server, seconds: float) -> Report:
     return report
 
 
+def two_counters(server: Server, keys: Sequence[str], by_script: bool, clients: int,
+                 seconds: float) -> Report:
+    """Increments both keys atomically, by a script or a MULTI, and checks as `limiter` does."""
+    counts: list[int] = []
+    commands = ([("eval", COUNT_BOTH, "2", *keys)] if by_script
+                else [("multi",), *(("incr", key) for key in keys), ("exec",)])
+    request = b"".join(command(*words) for words in commands)
+
+    def client() -> Client:
+        while (began := time.monotonic()) < run.end:
+            counts.append((yield request))
+            run.latencies.append(time.monotonic() - began)
+
+    server.ask("del", *keys)
+    run = _Run(server, ())
+    report = run.measure([client() for _ in range(clients)], seconds)
+    stored = {server.ask("get", key) for key in keys}
+    if sorted(counts) != list(range(1, len(counts) + 1)) or stored != {str(len(counts))}:
+        raise RuntimeError(f"{len(counts)} increments got {len(set(counts))} different counts, "
+                           f"and the keys ended at {stored}")
+    return report
+
+
 def _request(script: str, key: str, *arguments: str) -> bytes:
-    words = ("evalsha", hashlib.sha1(script.encode()).hexdigest(), "1", key, *arguments)
+    return command("evalsha", hashlib.sha1(script.encode()).hexdigest(), "1", key, *arguments)
+
+
+def command(*words: str) -> bytes:
     bulks = "".join(f"${len(word)}\r\n{word}\r\n" for word in words)
     return f"*{len(words)}\r\n{bulks}".encode()
 
@@ -118,6 +145,11 @@ def _converse(sockets: Sequence[socket.socket], clients: Sequence[Client]) -> No
             for descriptor, _ in ready:
                 connection, client = waiting[descriptor]
                 reply = connection.recv(256)
+                # Of the replies to a MULTI, the client gets the last number.
+                if reply[:1] in (b"+", b"*") and b"-" not in reply:
+                    if b":" not in reply:
+                        continue
+                    reply = reply[reply.rindex(b":"):]
                 if reply[:1] != b":" or reply[-1:] != b"\n":
                     raise RuntimeError(f"a script replied {reply!r}")
                 try:

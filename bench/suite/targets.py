@@ -5,6 +5,7 @@ import os
 import pathlib
 import re
 import signal
+import subprocess
 import tempfile
 from collections.abc import Iterable, Iterator
 
@@ -12,7 +13,7 @@ from bench.suite import etcd
 from bench.suite.case import Case
 from chaos.clusters import addresses, placement, processes
 from chaos.clusters.local_cluster import LocalCluster, temporary_parent
-from chaos.clusters.node import READY_SECONDS_MAX, plan
+from chaos.clusters.node import PROGRAMS, READY_SECONDS_MAX, plan
 
 
 class Flotilla:
@@ -71,7 +72,33 @@ class Etcd:
         os.kill(self.pids[self._endpoints.index(self._leader)], signal.SIGKILL)
 
 
-Target = Flotilla | Etcd
+class Echo:
+    """Servers that return each message of a gRPC stream, and run until `stack` is closed."""
+
+    def __init__(self, stack: contextlib.ExitStack, count: int, folder: pathlib.Path) -> None:
+        self.pids: list[int] = []
+        endpoints = [f"{addresses.LOOPBACK}:{port}" for port in addresses.free_ports(count)]
+        self.arguments = [f"--endpoints={','.join(endpoints)}"]
+        for endpoint in endpoints:
+            server = processes.start(
+                [PROGRAMS / "load_generator", "--serve-echo", f"--endpoints={endpoint}"],
+                folder / "echo.log", stdout=subprocess.PIPE)
+            stack.callback(processes.stop, server)
+            if not server.stdout.readline():
+                raise RuntimeError(f"an echo server failed:\n{processes.tail(folder / 'echo.log')}")
+            self.pids.append(server.pid)
+
+    def log_syncs(self) -> float:
+        return 0
+
+    def data_files(self) -> Iterable[pathlib.Path]:
+        return ()
+
+    def undergo(self, event: str) -> None:
+        raise RuntimeError(f"an echo server has no {event}")
+
+
+Target = Flotilla | Etcd | Echo
 
 
 @contextlib.contextmanager
@@ -81,6 +108,9 @@ def fresh(case: Case) -> Iterator[Target]:
         if case.store == "etcd":
             with etcd.EtcdCluster(etcd.program(), folder, case.nodes) as anchor:
                 yield Etcd(anchor, case, folder)
+        elif case.store == "echo":
+            with contextlib.ExitStack() as stack:
+                yield Echo(stack, case.nodes, folder)
         else:
             with LocalCluster(plan(folder, case.nodes), case.flags) as cluster:
                 yield Flotilla(cluster, folder)
