@@ -6,6 +6,7 @@ flotilla_library(storage
     disks/never_syncing_disk.cc
     disks/reserved_disk.cc
     disks/unsynced_contents.cc
+    leveldb/compaction_plan.cc
     leveldb/compaction_room.cc
     leveldb/leveldb_checkpoint.cc
     leveldb/leveldb_database.cc
@@ -17,13 +18,14 @@ flotilla_library(storage
     leveldb/leveldb_files.cc
     leveldb/leveldb_garbage.cc
     leveldb/leveldb_manifest.cc
+    leveldb/leveldb_memtable.cc
     leveldb/leveldb_overrides.cc
     leveldb/leveldb_reader.cc
     leveldb/leveldb_recovery.cc
     leveldb/leveldb_status.cc
     leveldb/leveldb_table_check.cc
     leveldb/leveldb_tombstones.cc
-    leveldb/memory_only.cc
+    leveldb/memtable.cc
     leveldb/open_files.cc
     leveldb/row_cache.cc
     snapshot/snapshot_cursor.cc
@@ -56,6 +58,7 @@ flotilla_library(storage
     disks/never_syncing_disk.h
     disks/reserved_disk.h
     disks/unsynced_contents.h
+    leveldb/compaction_plan.h
     leveldb/compaction_room.h
     leveldb/leveldb_checkpoint.h
     leveldb/leveldb_database.h
@@ -73,8 +76,11 @@ flotilla_library(storage
     leveldb/leveldb_status.h
     leveldb/leveldb_table_check.h
     leveldb/memory_only.h
+    leveldb/memtable.h
+    leveldb/metered_iterator.h
     leveldb/open_files.h
     leveldb/row_cache.h
+    leveldb/skipped_rows.h
     snapshot/snapshot_cursor.h
     snapshot/snapshot_files.h
     wal/log_batch_queue.h
@@ -95,7 +101,9 @@ flotilla_library(storage
     wal/log_writer.h
   DEPS
     absl::any_invocable
+    absl::btree
     absl::core_headers
+    absl::flat_hash_set
     absl::function_ref
     absl::status
     absl::statusor
@@ -115,7 +123,17 @@ function(flotilla_redirect target)
 endfunction()
 
 # See leveldb/leveldb_overrides.h.
+string(CONCAT find_in_memtable
+  _ZN7leveldb8MemTable3GetERKNS_9LookupKeyEPNSt7__cxx1112basic_stringIcSt11char_traits
+  IcESaIcEEEPNS_6StatusE)
 flotilla_redirect(flotilla_storage
+  ${find_in_memtable}
+  _ZN7leveldb8MemTable3AddEmNS_9ValueTypeERKNS_5SliceES4_
+  _ZN7leveldb8MemTable11NewIteratorEv
+  _ZN7leveldb8MemTable22ApproximateMemoryUsageEv
+  _ZN7leveldb8MemTableC1ERKNS_21InternalKeyComparatorE
+  _ZN7leveldb8MemTableD1Ev
+  _ZN7leveldb10VersionSet11LogAndApplyEPNS_11VersionEditEPNS_4port5MutexE
   _ZN7leveldb10Compaction17IsBaseLevelForKeyERKNS_5SliceE
   _ZN7leveldb6crc32c6ExtendEjPKcm
   _ZN7leveldb7Version11UpdateStatsERKNS0_8GetStatsE

@@ -128,6 +128,9 @@ struct EngineStats {
   uint64_t bytes = 0;           // the approximate size of all rows
   uint64_t memtable_bytes = 0;  // written and not yet durable
   int level0_files = 0;
+  uint64_t compaction_debt_bytes = 0;  // about what compactions must write until none is due
+  // The bytes per second that the owner should write at most, so that they catch up. 0: no limit.
+  uint64_t write_limit = 0;
   bool is_behind = false;  // compactions lag, and a flush would add to their work
   bool stalled = false;    // a Write would wait for compaction, so the owner should admit less
 };
@@ -204,6 +207,12 @@ class Engine : public StateReader {
   virtual std::optional<std::string> ReclaimSpace(const std::string& /*from*/) {
     return std::nullopt;
   }
+
+  // Whether iterators have spent so long on deleted and replaced rows that CompactSkippedRows would
+  // pay. It never blocks.
+  virtual bool SkipsManyRows() const { return false; }
+  // Like ReclaimSpace, for a range in which they have done so.
+  virtual void CompactSkippedRows() {}
 
   virtual EngineStats Stats() const = 0;
 };

@@ -39,8 +39,7 @@ flotilla_library(tiny_leveldb
 string(CONCAT make_versions
   _ZN7leveldb10VersionSetC1ERKNSt7__cxx1112basic_stringIcSt11char_traitsIcESaIcEEE
   PKNS_7OptionsEPNS_10TableCacheEPKNS_21InternalKeyComparatorE)
-flotilla_redirect(flotilla_tiny_leveldb ${make_versions}
-  _ZN7leveldb10VersionSet11LogAndApplyEPNS_11VersionEditEPNS_4port5MutexE)
+flotilla_redirect(flotilla_tiny_leveldb ${make_versions})
 
 set(flotilla_test_folders
   support base raft storage sharding kv backup proto node server client cli bench chaos/programs

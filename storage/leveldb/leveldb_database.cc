@@ -1,6 +1,5 @@
 #include "storage/leveldb/leveldb_database.h"
 
-#include <charconv>
 #include <utility>
 
 #include "base/check.h"
@@ -53,12 +52,14 @@ const std::string& TopKey() {
   return kKey;
 }
 
-int Level0Files(leveldb::DB& db) {
-  std::string text;
-  int files = 0;
-  FLOTILLA_CHECK(db.GetProperty("leveldb.num-files-at-level0", &text));
-  std::from_chars(text.data(), text.data() + text.size(), files);
-  return files;
+const leveldb::Snapshot* LevelDBDatabase::TakeSnapshot() const {
+  env->CountSnapshots(1);
+  return db->GetSnapshot();
+}
+
+void LevelDBDatabase::Release(const leveldb::Snapshot* snapshot) const {
+  db->ReleaseSnapshot(snapshot);
+  env->CountSnapshots(-1);
 }
 
 // LevelDB waits for its background job when it is deleted.

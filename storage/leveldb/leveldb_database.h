@@ -13,6 +13,7 @@
 #include "leveldb/db.h"
 #include "leveldb/options.h"
 #include "storage/leveldb/leveldb_env.h"
+#include "storage/leveldb/skipped_rows.h"
 
 namespace flotilla::storage {
 
@@ -26,17 +27,14 @@ struct LevelDBDatabase {
   const std::unique_ptr<LevelDBEnv> env;
   std::unique_ptr<leveldb::DB> db;
 
+  SkippedRows skipped;
+
+  const leveldb::Snapshot* TakeSnapshot() const;
+  void Release(const leveldb::Snapshot* snapshot) const;
+  int Level0Files() const { return env->plan().level0_files(); }
   // Why LevelDB failed, in our codes: the disk's own error where there was one.
   absl::Status Explain(const leveldb::Status& status) const;
 };
-
-// LevelDB wants a compaction from four files on, so with five it has waited for a whole memtable.
-inline constexpr int kLevel0BehindFiles = 5;
-// Where LevelDB begins to slow writes down (db/dbformat.h, kL0_SlowdownWritesTrigger).
-inline constexpr int kLevel0SlowdownFiles = 8;
-// Where it makes them wait for a compaction (kL0_StopWritesTrigger).
-inline constexpr int kLevel0StopFiles = 12;
-int Level0Files(leveldb::DB& db);
 
 // Sorts after every row key, because row keys have a bounded length.
 const std::string& TopKey();

@@ -38,27 +38,6 @@ uint64_t SpaceToFlush(uint64_t unflushed_bytes) {
   return unflushed_bytes + unflushed_bytes / 4 + kOverhead;
 }
 
-// Returns the number of files in level 0, by which it sets the priority.
-int PrioritizeCompactions(LevelDBDatabase& open) {
-  const int files = Level0Files(*open.db);
-  open.env->SetBehind(files >= kLevel0BehindFiles);
-  return files;
-}
-
-// In key order each insertion finds most of its way through the memtable in the processor's cache.
-std::vector<const WriteBatch::Operation*> LastOfEachKey(const WriteBatch& batch) {
-  std::vector<const WriteBatch::Operation*> sorted;
-  sorted.reserve(batch.operations().size());
-  for (const WriteBatch::Operation& operation : batch.operations()) sorted.push_back(&operation);
-  std::sort(sorted.begin(), sorted.end(), [](const auto* a, const auto* b) {
-    const int order = a->key.compare(b->key);
-    return order != 0 ? order < 0 : a > b;
-  });
-  const auto same_key = [](const auto* a, const auto* b) { return a->key == b->key; };
-  sorted.erase(std::unique(sorted.begin(), sorted.end(), same_key), sorted.end());
-  return sorted;
-}
-
 }  // namespace
 
 absl::StatusOr<std::unique_ptr<Engine>> LevelDBEngine::Open(const LevelDBOptions& options,
@@ -146,8 +125,7 @@ void LevelDBEngine::ScanMemory(size_t& bytes, absl::FunctionRef<void(const State
 leveldb::WriteBatch LevelDBEngine::RowsOf(const WriteBatch& batch, LogIndex applied) {
   leveldb::WriteBatch rows;
   rows_have_deletion_ = false;
-  for (const WriteBatch::Operation* const last : LastOfEachKey(batch)) {
-    const WriteBatch::Operation& operation = *last;
+  for (const WriteBatch::Operation& operation : batch.operations()) {
     FLOTILLA_CHECK_MSG(operation.key != kAppliedKey, "the empty key is the engine's");
     read_rows_.Forget(operation.key);
     if (operation.value.has_value()) {
@@ -188,7 +166,7 @@ bool LevelDBEngine::WriteToMemory(const WriteBatch& batch, LogIndex applied) {
   if (!open.ok() || !reclaim_mu_.TryLock()) return false;
   MemoryOnly memory_only;
   bool written = false;
-  if (!NeedsWriterThread(**open, PrioritizeCompactions(**open))) {
+  if (!NeedsWriterThread(**open, (*open)->Level0Files())) {
     leveldb::WriteBatch rows = RowsOf(batch, applied);
     written = (*open)->db->Write({}, &rows).ok();
     if (written) RowsWritten(**open, applied, rows.ApproximateSize());
@@ -236,7 +214,7 @@ absl::Status LevelDBEngine::BeginFlush(LevelDBDatabase& open) {
 
 absl::Status LevelDBEngine::WriteNow(LevelDBDatabase& open, leveldb::WriteBatch* rows) const {
   std::optional<LevelDBEnv::CompactionNeed> need;
-  if (const int files = PrioritizeCompactions(open); files >= kLevel0SlowdownFiles) {
+  if (const int files = open.Level0Files(); files >= kLevel0SlowdownFiles) {
     absl::Status space = CheckSpaceToCompact();
     if (space.ok()) {
       need.emplace(*open.env);
@@ -420,7 +398,10 @@ EngineStats LevelDBEngine::Stats() const {
   const LevelDBDurability known = (*open)->env->durability();
   stats.memtable_bytes = known.written().bytes - known.durable().bytes;
   stats.bytes = TableBytes(**open) + stats.memtable_bytes;
-  stats.level0_files = Level0Files(*(*open)->db);
+  const CompactionPlan plan = (*open)->env->plan();
+  stats.level0_files = plan.level0_files();
+  stats.compaction_debt_bytes = plan.DebtBytes();
+  stats.write_limit = plan.WriteLimit(stats.memtable_bytes);
   stats.is_behind = stats.level0_files >= kLevel0BehindFiles;
   const bool memtables_full =
       known.flushing() && known.filling_bytes() > options_.write_buffer_bytes * 3 / 4;

@@ -27,7 +27,7 @@ struct LevelDBOptions {
   // Whether new tables are compressed with Snappy. Both kinds are always readable.
   bool compress = false;
   // Tables whose index and filter one database keeps in memory.
-  int known_tables_max = 256;
+  int known_tables_max = 1024;
   // All databases of a source share these two: the tables' file descriptors and the block cache.
   size_t open_tables_max = 1024;
   size_t block_cache_bytes = 128 << 20;
@@ -65,6 +65,8 @@ class LevelDBEngine : public Engine {
   absl::StatusOr<SpaceUse> MeasureSpace() const override;
   absl::StatusOr<SpaceUse> MeasurePart(const std::string& from) const override;
   std::optional<std::string> ReclaimSpace(const std::string& from) override;
+  bool SkipsManyRows() const override;
+  void CompactSkippedRows() override;
   EngineStats Stats() const override;
 
  private:
@@ -94,6 +96,11 @@ class LevelDBEngine : public Engine {
   absl::StatusOr<ManifestContents> ReadTables(const LevelDBDatabase& open) const;
   // The size of the next range to compact.
   uint64_t PartBytes() const;
+  // Returns false if the disk has no room for that.
+  bool FlushBeforeCompaction(LevelDBDatabase& open) ABSL_EXCLUSIVE_LOCKS_REQUIRED(reclaim_mu_);
+  // Like CompactPart, but also rewrites those of the range's `tables` that it would leave alone.
+  void CompactWholly(LevelDBDatabase& open, const std::string& from,
+                     const std::optional<std::string>& end, const std::vector<uint64_t>& tables);
   void CompactPart(LevelDBDatabase& open, const std::string& from,
                    const std::optional<std::string>& end);
   absl::Status BeginFlush(LevelDBDatabase& open) ABSL_EXCLUSIVE_LOCKS_REQUIRED(write_mu_);

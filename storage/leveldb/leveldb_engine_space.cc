@@ -78,20 +78,68 @@ std::optional<std::string> LevelDBEngine::ReclaimSpace(const std::string& from) 
   if (part_bytes < options_.table_bytes / 4) return from;
   // The latest deletions are still in the memtable.
   if (from.empty() || Durable().index < LogIndex(measured_index_.load())) {
-    if (!ReserveSpaceToFlush((*open)->env->durability()).ok()) return from;
-    // The deletions go first, so that a compaction that was put off has less to write.
-    if (!FlushNewDeletions(**open)) WriteNow(**open, nullptr).IgnoreError();
-    FlushAndWait(**open);
+    if (!FlushBeforeCompaction(**open)) return from;
   }
   const absl::StatusOr<ManifestContents> contents = ReadTables(**open);
   if (!contents.ok()) return std::nullopt;
   std::optional<std::string> end = contents->EndOfPart(from, part_bytes);
-  CompactPart(**open, from, end);
-  if (TouchTablesWithGarbage(**open, contents->TablesOfPart(from, end)).value_or(false)) {
-    FlushAndWait(**open);
-    CompactPart(**open, from, end);
-  }
+  CompactWholly(**open, from, end, contents->TablesOfPart(from, end));
   return end;
+}
+
+bool LevelDBEngine::SkipsManyRows() const {
+  // The syncs of a flush and its compactions take as long as writing this much.
+  FLOTILLA_LIMIT(uint64_t, kLeastCompactionBytes, 4 << 20, 256);
+  // The lock is held while the database is reopened.
+  if (!database_mu_.TryLock()) return false;
+  const LevelDBDatabase* const open = database_.ok() ? database_->get() : nullptr;
+  const uint64_t cost = open == nullptr ? 0 : open->skipped.cost();
+  const bool is_due = cost >= kLeastCompactionBytes &&
+                      cost >= open->env->durability().filling_bytes() +
+                                  open->env->plan().BytesToCompactKey(options_.table_bytes);
+  database_mu_.Unlock();
+  return is_due;
+}
+
+void LevelDBEngine::CompactSkippedRows() {
+  MutexLock reclaiming(reclaim_mu_);
+  const absl::StatusOr<std::shared_ptr<LevelDBDatabase>> open = database();
+  if (!open.ok()) return;
+  const std::string key = (*open)->skipped.TakeSample();
+  // Faster reads are not worth a full disk.
+  const uint64_t needed = options_.reserved_disk_bytes + options_.compaction_room_bytes +
+                          2 * (*open)->env->plan().BytesToCompactKey(options_.table_bytes);
+  if (key.empty() || opener_.world.disk.FreeBytes(dir_).value_or(0) < needed) return;
+  if (!CheckSpaceToCompact().ok() || !FlushBeforeCompaction(**open)) return;
+  const absl::StatusOr<ManifestContents> contents = ReadTables(**open);
+  if (!contents.ok()) return;
+  // Only the deepest table with the key can be left as it is. The range must reach its last key.
+  const auto depth = [&key](const auto& table) {
+    return std::pair(table.second.first_key <= key && key <= table.second.last_key,
+                     table.second.level);
+  };
+  const auto deepest = std::ranges::max_element(contents->tables, {}, depth);
+  if (deepest == contents->tables.end() || !depth(*deepest).first) return;
+  CompactWholly(**open, key, deepest->second.last_key, {deepest->first});
+  // Reads have gone on skipping the same rows meanwhile.
+  (*open)->skipped.TakeSample();
+}
+
+bool LevelDBEngine::FlushBeforeCompaction(LevelDBDatabase& open) {
+  if (!ReserveSpaceToFlush(open.env->durability()).ok()) return false;
+  // The deletions go first, so that a compaction that was put off has less to write.
+  if (!FlushNewDeletions(open)) WriteNow(open, nullptr).IgnoreError();
+  FlushAndWait(open);
+  return true;
+}
+
+void LevelDBEngine::CompactWholly(LevelDBDatabase& open, const std::string& from,
+                                  const std::optional<std::string>& end,
+                                  const std::vector<uint64_t>& tables) {
+  CompactPart(open, from, end);
+  if (!TouchTablesWithGarbage(open, tables).value_or(false)) return;
+  FlushAndWait(open);
+  CompactPart(open, from, end);
 }
 
 void LevelDBEngine::CompactPart(LevelDBDatabase& open, const std::string& from,
@@ -163,7 +211,7 @@ bool LevelDBEngine::FlushNewDeletions(LevelDBDatabase& open) {
   const LevelDBDurability known = open.env->durability();
   if (known.durable().index < last) {
     // The writer may add one more file meanwhile.
-    const int files = Level0Files(*open.db) + (known.flushing() ? 1 : 0);
+    const int files = open.Level0Files() + (known.flushing() ? 1 : 0);
     if (files + 1 >= kLevel0StopFiles || !ReserveSpaceToFlush(known).ok()) return false;
     const leveldb::Status written = open.db->Write(leveldb::WriteOptions(), nullptr);
     open.pool.Settle();

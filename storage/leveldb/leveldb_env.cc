@@ -11,6 +11,7 @@
 #include "storage/leveldb/leveldb_files.h"
 #include "storage/leveldb/leveldb_status.h"
 #include "storage/leveldb/memory_only.h"
+#include "storage/leveldb/memtable.h"
 
 namespace flotilla::storage {
 namespace {
@@ -418,13 +419,20 @@ void LevelDBEnv::PrioritizeJob() {
   world_.pool.RunWith(priority, [queued = queued_job_] { queued->Run(); });
 }
 
-void LevelDBEnv::SetBehind(bool is_behind) {
+CompactionPlan LevelDBEnv::UpdatePlan(const CompactionPlan::Tables& tables,
+                                      uint64_t largest_flush_bytes) {
   MutexLock lock(mu_);
-  is_behind_ = is_behind;
-  PrioritizeJob();
+  plan_.Update(tables, largest_flush_bytes);
+  is_behind_ = tables.level0_files >= kLevel0BehindFiles || plan_.WriteLimit(0) > 0;
+  return plan_;
 }
 
-// Nothing may follow the job here: once it has ended, the database may be closed.
+CompactionPlan LevelDBEnv::plan() const {
+  MutexLock lock(mu_);
+  return plan_;
+}
+
+// No member may be used after the job: once it has ended, the database may be closed.
 void LevelDBEnv::RunOrPutOff(Task job, bool is_resumed) {
   const uint64_t free = world_.disk.FreeBytes(dir_).value_or(UINT64_MAX);
   {
@@ -441,7 +449,14 @@ void LevelDBEnv::RunOrPutOff(Task job, bool is_resumed) {
       return;
     }
   }
+  // The memtable takes no more writes, so a later snapshot sees only its newest versions.
+  const auto flushed_as_of = [this] {
+    return snapshots_ == 0 ? std::optional(UINT64_MAX) : std::nullopt;
+  };
+  const Memtable::Scope flushing(flushed_as_of);
+  const bool was_in_job = std::exchange(LevelDBRandomAccessFile::is_in_job, true);
   job();
+  LevelDBRandomAccessFile::is_in_job = was_in_job;
 }
 
 void LevelDBEnv::Closing() {

@@ -19,6 +19,7 @@
 #ifndef FLOTILLA_STORAGE_LEVELDB_LEVELDB_ENV_H_
 #define FLOTILLA_STORAGE_LEVELDB_LEVELDB_ENV_H_
 
+#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -34,6 +35,7 @@
 #include "base/disk.h"
 #include "base/mutex.h"
 #include "leveldb/env.h"
+#include "storage/leveldb/compaction_plan.h"
 #include "storage/leveldb/compaction_room.h"
 #include "storage/leveldb/leveldb_durability.h"
 #include "storage/leveldb/leveldb_manifest.h"
@@ -81,7 +83,10 @@ class LevelDBEnv final : public leveldb::Env {
   // LevelDB is about to be closed, and will wait for its job. One that was put off writes nothing.
   void Closing();
   // The compactions of a database that is behind take precedence over those of the others.
-  void SetBehind(bool is_behind);
+  CompactionPlan UpdatePlan(const CompactionPlan::Tables& tables, uint64_t largest_flush_bytes);
+  CompactionPlan plan() const;
+  // While LevelDB has no snapshot, a flush leaves out the replaced versions of rows.
+  void CountSnapshots(int change) { snapshots_ += change; }
   // A copy of what is known: written, durable, in flight.
   LevelDBDurability durability() const;
   // Counts removals of logs and tables: each follows a change of what the tables hold.
@@ -193,6 +198,7 @@ class LevelDBEnv final : public leveldb::Env {
   const ManifestPosition found_manifest_;
   const DurableListener listener_;
 
+  std::atomic<int> snapshots_ = 0;
   mutable Mutex mu_;
   LevelDBDurability durability_ ABSL_GUARDED_BY(mu_);
   ManifestPosition manifest_ ABSL_GUARDED_BY(mu_);
@@ -207,6 +213,7 @@ class LevelDBEnv final : public leveldb::Env {
   bool memtable_refused_ ABSL_GUARDED_BY(mu_) = false;
   CondVar memtable_released_;
   int compaction_needs_ ABSL_GUARDED_BY(mu_) = 0;
+  CompactionPlan plan_ ABSL_GUARDED_BY(mu_);
   bool is_behind_ ABSL_GUARDED_BY(mu_) = false;
   bool is_closing_ ABSL_GUARDED_BY(mu_) = false;
   Task put_off_job_ ABSL_GUARDED_BY(mu_);

@@ -41,11 +41,28 @@ leveldb::Status LevelDBSequentialFile::Skip(uint64_t n) {
   return leveldb::Status::OK();
 }
 
+bool LevelDBRandomAccessFile::ReadAhead(uint64_t offset, size_t n, char* out) const {
+  FLOTILLA_LIMIT(size_t, kReadAheadBytes, 64 << 10, 256);
+  const bool follows = std::exchange(ahead_offset_, offset + n) == offset;
+  if (!follows || ahead_.size() < n) {
+    const bool pays = follows && n <= kReadAheadBytes / 4;
+    // An error may concern other bytes, so the plain read decides.
+    ahead_ = buffer_ = pays ? file_->Read(offset, kReadAheadBytes).value_or("") : "";
+    if (ahead_.size() < n) return false;
+  }
+  ahead_.remove_prefix(ahead_.copy(out, n));
+  return true;
+}
+
 leveldb::Status LevelDBRandomAccessFile::Read(uint64_t offset, size_t n, leveldb::Slice* result,
                                               char* scratch) const {
   if (MemoryOnly::active()) {
     if (n > kCachedReadBytesMax || !file_->ReadCached(offset, n, scratch))
       return MemoryOnly::Refuse();
+    *result = leveldb::Slice(scratch, n);
+    return leveldb::Status::OK();
+  }
+  if (is_in_job && ReadAhead(offset, n, scratch)) {
     *result = leveldb::Slice(scratch, n);
     return leveldb::Status::OK();
   }

@@ -39,8 +39,18 @@ class LevelDBRandomAccessFile : public leveldb::RandomAccessFile {
   leveldb::Status Read(uint64_t offset, size_t n, leveldb::Slice* result,
                        char* scratch) const override;
 
+  // Whether this thread runs a database's background job, of which there is only one at a time.
+  static inline thread_local bool is_in_job = false;
+
  private:
+  // Serves a compaction, which reads block after block. Returns false for any other read.
+  bool ReadAhead(uint64_t offset, size_t n, char* out) const;
+
   const std::unique_ptr<SometimesOpenFile> file_;
+  // Only the job uses these: the bytes that it has yet to take, and their place in the file.
+  mutable std::string buffer_;
+  mutable std::string_view ahead_;
+  mutable uint64_t ahead_offset_ = 0;
 };
 
 // Hooks of a writable file, called on the writing thread.

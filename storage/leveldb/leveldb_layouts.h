@@ -8,6 +8,8 @@
 #include <string>
 #include <vector>
 
+#include "leveldb/options.h"
+
 namespace flotilla::storage {
 
 // Inside LevelDB, a row's key is followed by its sequence number and kind.
@@ -26,6 +28,42 @@ struct LevelDBTableLayout {  // FileMetaData
   std::string first_row;
   std::string last_row;
 };
+struct LevelDBMemtableLayout {  // the start of MemTable
+  void* replacement;            // in the place of its comparator
+  void* unused;
+  int references;
+};
+
+struct LevelDBLookUpLayout {  // the start of LookupKey
+  const char* length;
+  const char* key;
+  const char* end_of_trailer;
+};
+
+inline constexpr int kLevelCount = 7;
+
+struct LevelDBVersionLayout {  // Version
+  void* owner;
+  void* neighbours[2];
+  int references;
+  std::vector<LevelDBTableLayout*> tables[kLevelCount];
+  void* table_with_many_seeks;
+  int its_level;
+  double fullness;  // From 1 on, the fullest level is compacted.
+  int fullest_level;
+};
+
+struct LevelDBVersionsLayout {  // the start of VersionSet
+  leveldb::Env* env;
+  std::string name;
+  leveldb::Options* options;  // the database's own copy
+  void* cache_and_comparator[3];
+  uint64_t numbers[5];
+  void* manifest[2];
+  LevelDBVersionLayout list_head;
+  LevelDBVersionLayout* current;
+};
+
 struct LevelDBEditLayout {  // VersionEdit; only its size matters
   std::string comparator;
   uint64_t numbers[4];

@@ -1,9 +1,13 @@
 #include "storage/leveldb/leveldb_overrides.h"
 
+#include <algorithm>
 #include <cstddef>
+#include <utility>
 
+#include "base/check.h"
 #include "base/crc32c.h"
-#include "storage/leveldb/memory_only.h"
+#include "storage/leveldb/leveldb_env.h"
+#include "storage/leveldb/metered_iterator.h"
 
 namespace flotilla::storage {
 namespace {
@@ -32,6 +36,32 @@ WalkIndex RealWalk asm(
     "__real__ZN7leveldb19NewTwoLevelIteratorEPNS_8IteratorEPFS1_PvRKNS_11ReadOptionsERKNS_5SliceEE"
     "S2_S5_");
 
+using LogAndApply = leveldb::Status(LevelDBVersionsLayout* versions, void* edit, void* mutex);
+LogAndApply ApplyEditAndPlan asm(
+    "__wrap__ZN7leveldb10VersionSet11LogAndApplyEPNS_11VersionEditEPNS_4port5MutexE");
+LogAndApply ApplyRealEdit asm(
+    "__real__ZN7leveldb10VersionSet11LogAndApplyEPNS_11VersionEditEPNS_4port5MutexE");
+
+// It holds the database's lock, and runs in the only job that reads the size of tables.
+leveldb::Status ApplyEditAndPlan(LevelDBVersionsLayout* versions, void* edit, void* mutex) {
+  leveldb::Status applied = ApplyRealEdit(versions, edit, mutex);
+  auto* const env = dynamic_cast<LevelDBEnv*>(versions->env);
+  if (!applied.ok() || env == nullptr) return applied;
+  LevelDBVersionLayout& version = *versions->current;
+  FLOTILLA_CHECK(version.owner == versions);
+  CompactionPlan::Tables tables{.level0_files = static_cast<int>(version.tables[0].size())};
+  for (int level = 0; level < kLevelCount; ++level) {
+    for (const LevelDBTableLayout* table : version.tables[level])
+      tables.bytes[level] += table->bytes;
+  }
+  leveldb::Options& options = *versions->options;
+  const CompactionPlan plan = env->UpdatePlan(tables, options.write_buffer_size);
+  version.fullest_level = plan.Next().level;
+  version.fullness = plan.Next().fullness;
+  options.max_file_size = std::max<size_t>(options.max_file_size, plan.TableBytes());
+  return applied;
+}
+
 uint32_t ExtendLevelDBCrc(uint32_t crc, const char* data, size_t size) {
   checksummed_bytes += size;
   return ExtendCrc32c(crc, {data, size});
@@ -45,12 +75,13 @@ bool SampleSeek(void* version, const void* stats) {
 }
 
 leveldb::Iterator* BoundedMerge(const void* comparator, leveldb::Iterator** children, int count) {
-  return MemoryOnly::Bound(RealMerge(comparator, children, count));
+  return MeteredIterator::Wrap(RealMerge(comparator, children, count),
+                               std::exchange(MeteredIterator::next_run, nullptr));
 }
 
 leveldb::Iterator* BoundedWalk(leveldb::Iterator* index, void* open_block, void* argument,
                                const void* options) {
-  return RealWalk(MemoryOnly::Bound(index), open_block, argument, options);
+  return RealWalk(MeteredIterator::Wrap(index, /*run=*/nullptr), open_block, argument, options);
 }
 
 uint64_t BytesChecksummedForLevelDB() { return checksummed_bytes; }

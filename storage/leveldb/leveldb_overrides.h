@@ -1,14 +1,16 @@
-// Replaces five internal functions of LevelDB 1.23, for which it has no options. The linker
+// Replaces some internal functions of LevelDB 1.23, for which it has no options. The linker
 // redirects LevelDB's own calls (--wrap in storage/CMakeLists.txt). The files on disk are
 // unaffected.
 //
 // - Compaction::IsBaseLevelForKey: it can bring deleted rows back (leveldb_tombstones.cc).
 // - crc32c::Extend: Debian builds LevelDB without the processor's CRC32C instruction.
+// - MemTable: searching its skip list is the largest cost of a write (leveldb_memtable.cc).
+// - VersionSet::LogAndApply: the sizes of LevelDB's levels are constants (compaction_plan.h).
 // - Version::UpdateStats: LevelDB compacts a table after one unsuccessful lookup per 16 KiB of its
 //   size. That rule assumes a disk seek per lookup, but the bloom filter answers from memory. So
 //   only a sample of those lookups is counted.
 // - NewMergingIterator and NewTwoLevelIterator: one step of LevelDB's iterator may pass any number
-//   of deleted rows or unreadable blocks. These two let MemoryOnly bound that work.
+//   of deleted rows or unreadable blocks. These two let MeteredIterator see that work.
 #ifndef FLOTILLA_STORAGE_LEVELDB_LEVELDB_OVERRIDES_H_
 #define FLOTILLA_STORAGE_LEVELDB_LEVELDB_OVERRIDES_H_
 

@@ -8,6 +8,8 @@
 #include "storage/leveldb/leveldb_layouts.h"
 #include "storage/leveldb/leveldb_status.h"
 #include "storage/leveldb/memory_only.h"
+#include "storage/leveldb/memtable.h"
+#include "storage/leveldb/metered_iterator.h"
 
 namespace flotilla::storage {
 namespace {
@@ -17,10 +19,14 @@ void SettleAfterRead(LevelDBDatabase& database) {
   if (!MemoryOnly::active()) database.pool.Settle();
 }
 
+uint64_t SequenceOf(const leveldb::Snapshot* snapshot) {
+  return reinterpret_cast<const LevelDBSnapshotLayout*>(snapshot)->sequence;
+}
+
 class LevelDBRowIterator : public RowIterator {
  public:
   LevelDBRowIterator(std::shared_ptr<LevelDBDatabase> database, const leveldb::ReadOptions& reading)
-      : database_(std::move(database)), it_(database_->db->NewIterator(reading)) {}
+      : database_(std::move(database)), it_(Open(reading)) {}
 
   void Seek(std::string_view key) override {
     // The first key after the engine's own row.
@@ -51,13 +57,27 @@ class LevelDBRowIterator : public RowIterator {
   absl::Status status() const override { return database_->Explain(it_->status()); }
 
  private:
+  leveldb::Iterator* Open(leveldb::ReadOptions reading) {
+    // Only a snapshot reveals the sequence number. The iterator holds its rows by itself.
+    const bool is_of_view = reading.snapshot != nullptr;
+    if (!is_of_view) reading.snapshot = database_->TakeSnapshot();
+    const auto as_of = [&reading] { return std::optional(SequenceOf(reading.snapshot)); };
+    const Memtable::Scope scope(as_of);
+    MeteredIterator::next_run = &run_;
+    leveldb::Iterator* const rows = database_->db->NewIterator(reading);
+    if (!is_of_view) database_->Release(reading.snapshot);
+    return rows;
+  }
+
   // LevelDB walks on past a damaged block and tells only in status(): stop there.
   void Arrived() {
+    run_.End();
     valid_ = it_->Valid() && ToView(it_->key()) != kAppliedKey && it_->status().ok();
     SettleAfterRead(*database_);
   }
 
   const std::shared_ptr<LevelDBDatabase> database_;
+  SkippedRows::Run run_{database_->skipped};
   const std::unique_ptr<leveldb::Iterator> it_;
   bool valid_ = false;
 };
@@ -96,9 +116,9 @@ std::unique_ptr<RowIterator> NewUncachedRowIterator(std::shared_ptr<LevelDBDatab
 }
 
 LevelDBView::LevelDBView(std::shared_ptr<LevelDBDatabase> database)
-    : database_(std::move(database)), snapshot_(database_->db->GetSnapshot()) {}
+    : database_(std::move(database)), snapshot_(database_->TakeSnapshot()) {}
 
-LevelDBView::~LevelDBView() { database_->db->ReleaseSnapshot(snapshot_); }
+LevelDBView::~LevelDBView() { database_->Release(snapshot_); }
 
 absl::StatusOr<std::optional<std::string>> LevelDBView::Get(std::string_view key) const {
   return GetRow(*database_, snapshot_, key);
@@ -107,7 +127,7 @@ absl::StatusOr<std::optional<std::string>> LevelDBView::Get(std::string_view key
 // The tables keep every row that an open snapshot sees. A copy that takes the snapshot's sequence
 // number for its newest one therefore shows those rows.
 absl::StatusOr<std::string> LevelDBView::SaveTo(Disk& disk, const std::string& dir) const {
-  const uint64_t sequence = reinterpret_cast<const LevelDBSnapshotLayout*>(snapshot_)->sequence;
+  const uint64_t sequence = SequenceOf(snapshot_);
   LevelDBEnv& env = *database_->env;
   FLOTILLA_ASSIGN_OR_RETURN(const ManifestPosition position,
                             CopyLevelDB(disk, env, env.path(), dir, sequence));

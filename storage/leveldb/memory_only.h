@@ -4,9 +4,9 @@
 #ifndef FLOTILLA_STORAGE_LEVELDB_MEMORY_ONLY_H_
 #define FLOTILLA_STORAGE_LEVELDB_MEMORY_ONLY_H_
 
+#include <algorithm>
 #include <cstddef>
 
-#include "leveldb/iterator.h"
 #include "leveldb/status.h"
 
 namespace flotilla::storage {
@@ -21,9 +21,22 @@ class MemoryOnly {
 
   static bool active() { return on_this_thread != nullptr; }
   // Also ends all iterators, which would otherwise try every later block. Precondition: active().
-  static leveldb::Status Refuse();
-  // Takes one of LevelDB's internal iterators, and returns the one to use in its place.
-  static leveldb::Iterator* Bound(leveldb::Iterator* rows);
+  static leveldb::Status Refuse() {
+    on_this_thread->scan_bytes_ = 0;
+    return NotInMemory();
+  }
+  static leveldb::Status NotInMemory() { return leveldb::Status::IOError("not in memory"); }
+  // Deducts work from the bound, if there is one. Returns whether anything is left.
+  static bool TakeSteps(size_t steps, size_t value_bytes = 0) {
+    // A step takes about as long as copying so many bytes.
+    constexpr size_t kStepBytes = 128;
+    if (!active()) return true;
+    size_t& left = on_this_thread->scan_bytes_;
+    left -= std::min(left, steps * kStepBytes + value_bytes);
+    return left > 0;
+  }
+  // Null unless active(). At 0, iterators must fail.
+  static const size_t* bytes_left() { return active() ? &on_this_thread->scan_bytes_ : nullptr; }
 
   size_t scan_bytes_left() const { return scan_bytes_; }
 

@@ -277,6 +277,7 @@ EngineStats MapEngine::Stats() const {
   return {.bytes = rows_->bytes(),
           .memtable_bytes = unsaved_bytes_,
           .level0_files = stalled_ ? 8 : 0,
+          .write_limit = stalled_ ? 1U : 0,
           .is_behind = stalled_,
           .stalled = stalled_};
 }
