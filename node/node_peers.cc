@@ -167,6 +167,10 @@ void NodeImpl::Deliver(NodeId from, PeerItem item) {
     state_.peer_clocks.OnAnswer(from, *reading, env_.clock.Now());
   } else if (auto* disk = std::get_if<DiskReport>(&item)) {
     state_.disk_health.OnReport(from, *disk, env_.clock.Now());
+  } else if (auto* limit = std::get_if<WriteLimit>(&item)) {
+    Replica* replica = replicas_->Find(limit->group);
+    if (replica != nullptr && limit->from.node == from)
+      replica->requests().writes().OnWriteLimit(*limit);
   } else if (auto* report = std::get_if<MetadataReport>(&item)) {
     metadata_->OnReport(from, std::move(*report));
   } else if (auto* update = std::get_if<MetadataUpdate>(&item)) {

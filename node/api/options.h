@@ -96,7 +96,7 @@ struct NodeOptions {
   Duration history_retention = std::chrono::hours(1);
   uint64_t history_bytes = 128 << 20;
   // A replica flushes its engine when the log after the durable index exceeds either limit.
-  uint64_t flush_log_bytes = 64 << 20;
+  uint64_t flush_log_bytes = 192 << 20;
   uint64_t flush_log_entries = 200'000;
   // The approximate limit on unflushed writes of all replicas (node/replica/log/memtable_budget.h).
   uint64_t memtable_budget_bytes = 32 << 20;

@@ -48,6 +48,7 @@ struct ReplicaStatus {
   bool is_behind = false;  // it has not been up to date with its leader in the last second
   LogIndex engine_durable;
   uint64_t engine_bytes = 0;
+  uint64_t compaction_debt_bytes = 0;
   uint64_t pending_writes = 0;
   uint64_t pending_reads = 0;
   double requests_per_second = 0;  // served by this replica, over the last seconds

@@ -174,12 +174,25 @@ struct SplitPreparationAnswer {
   static void Fields(auto& self, auto& codec) { codec(self.group, self.from, self.durable); }
 };
 
+// A follower repeats this to its leader while its engine is behind with compactions.
+struct WriteLimit {
+  ShardId group;
+  raft::Member from;
+  uint64_t bytes_per_second = 0;
+
+  static constexpr uint8_t kTags[] = {40};
+  static void Fields(auto& self, auto& codec) {
+    codec(self.group, self.from, self.bytes_per_second);
+  }
+};
+
 // An item's tag (base/field_codec.h) is its kind in docs/formats.md, and is never reused.
-using PeerItem = std::variant<raft::Message, ForwardedWrite, ForwardedRead, WriteAnswer, ReadAnswer,
-                              SnapshotOffer, SnapshotData, SnapshotAnswer, RepairRequest,
-                              MembershipQuestion, MembershipAnswer, SplitPreparationRequest,
-                              SplitPreparationAnswer, MetadataReport, MetadataUpdate, ShardOrder,
-                              DigestReport, ScrubVerdict, ClockQuestion, ClockAnswer, DiskReport>;
+using PeerItem =
+    std::variant<raft::Message, ForwardedWrite, ForwardedRead, WriteAnswer, ReadAnswer,
+                 SnapshotOffer, SnapshotData, SnapshotAnswer, RepairRequest, MembershipQuestion,
+                 MembershipAnswer, SplitPreparationRequest, SplitPreparationAnswer, MetadataReport,
+                 MetadataUpdate, ShardOrder, DigestReport, ScrubVerdict, ClockQuestion, ClockAnswer,
+                 DiskReport, WriteLimit>;
 
 // Collects items, and packs heartbeats and their replies, of which there is one per group,
 // together.

@@ -53,6 +53,7 @@ ReplicaStatus Replica::Status() const {
   status.is_behind = requests_.reads().IsBehind();
   status.engine_durable = trimmer_.durable().index;
   status.engine_bytes = shared_.engine_stats.bytes;
+  status.compaction_debt_bytes = shared_.engine_stats.compaction_debt_bytes;
   status.pending_writes = requests_.pending_writes();
   status.pending_reads = requests_.pending_reads();
   status.requests_per_second = requests_.per_second();

@@ -36,9 +36,18 @@ void SpaceReclaimer::Add(State state, GarbageLimit limit, Done done) {
   BeginStep();
 }
 
+void SpaceReclaimer::AddForReads(State state, Done done) {
+  queue_.push_back(std::make_shared<Pass>(
+      Pass{.state = std::move(state), .done = std::move(done), .is_for_reads = true}));
+  BeginStep();
+}
+
 absl::Status SpaceReclaimer::TakeStep(storage::Engine& engine, Pass& pass) {
   using Kind = ReclaimResult::Kind;
-  if (!pass.before.has_value()) {
+  if (pass.is_for_reads) {
+    engine.CompactSkippedRows();
+    pass.end = Kind::kReclaimed;
+  } else if (!pass.before.has_value()) {
     FLOTILLA_ASSIGN_OR_RETURN(pass.before, engine.MeasureSpace());
     pass.from.emplace();
     if (!pass.limit.is_urgent && !ExceedsLimit(*pass.before, pass.limit)) {

@@ -60,12 +60,15 @@ class SpaceReclaimer {
 
   // Queues one pass over the state. It ends without `done` if the state goes out of use.
   void Add(State state, GarbageLimit limit, Done done);
+  // Likewise queues one storage::Engine::CompactSkippedRows.
+  void AddForReads(State state, Done done);
 
  private:
   struct Pass {
     State state;
     GarbageLimit limit;
     Done done;
+    bool is_for_reads = false;
     // The rest belongs to the step that runs.
     std::optional<storage::SpaceUse> before{};
     std::optional<storage::SpaceUse> after{};

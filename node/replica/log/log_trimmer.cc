@@ -34,6 +34,13 @@ void LogTrimmer::Tick() {
   ContinueReleasingLog();
   MaybeConfirmSize();
   MaybeReclaimSpace();
+  MaybeCompactForReads();
+  // Compactions pay the debt off without another write.
+  const storage::EngineStats& stats = shared_.engine_stats;
+  const bool has_debt = stats.compaction_debt_bytes > 0 || stats.write_limit > 0;
+  if (has_debt &&
+      shared_.Now() - std::max(stats_renewed_, shared_.apply_started) > std::chrono::seconds(1))
+    RenewStats();
 }
 
 void LogTrimmer::OnApplied(const Applier::Applied& applied) {
@@ -248,9 +255,25 @@ void LogTrimmer::MaybeReclaimSpace() {
         // The engine may have failed, which only a write or a flush reports.
         if (result.kind == ReclaimResult::Kind::kInVain) RequestFlush();
         // Operators and the balancer see the space come back without another write.
-        shared_.applier.RenewStats(
-            shared_.Alive([this](storage::EngineStats stats) { shared_.engine_stats = stats; }));
+        RenewStats();
       }));
+}
+
+void LogTrimmer::MaybeCompactForReads() {
+  // A view keeps the rows that were deleted under it.
+  if (is_compacting_for_reads_ || context_.node.disk_low || shared_.applier.views().size() > 0)
+    return;
+  if (!shared_.applier.SkipsManyRows()) return;
+  is_compacting_for_reads_ = true;
+  context_.reclaimer.AddForReads(
+      shared_.applier.StateInUse(),
+      shared_.Alive([this](const ReclaimResult&) { is_compacting_for_reads_ = false; }));
+}
+
+void LogTrimmer::RenewStats() {
+  stats_renewed_ = shared_.Now();
+  shared_.applier.RenewStats(
+      shared_.Alive([this](storage::EngineStats stats) { shared_.engine_stats = stats; }));
 }
 
 // A peer that was sent the state and finds that the log behind it is gone is sent the next state,

@@ -61,6 +61,8 @@ class LogTrimmer {
   bool HasFewEntries() const;
   void MaybeConfirmSize();
   void MaybeReclaimSpace();
+  void MaybeCompactForReads();
+  void RenewStats();
 
   ReplicaShared& shared_;
   ReplicaContext& context_;
@@ -90,6 +92,8 @@ class LogTrimmer {
   // NodePacing::applied_log_bytes when it last began that.
   std::optional<uint64_t> released_at_bytes_;
 
+  bool is_compacting_for_reads_ = false;
+  MonoTime stats_renewed_;
   SpaceWatch space_{context_.options, shared_.Now()};
   SizeMeter size_{shared_.applied, shared_.engine_stats};
 };

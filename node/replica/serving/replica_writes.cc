@@ -53,6 +53,25 @@ void ReplicaWrites::RunCommand(kv::Operation operation, WriteDone done) {
   Add(std::move(write));
 }
 
+void ReplicaWrites::Tick() {
+  FLOTILLA_LIMIT(uint64_t, kTicksBetweenWriteLimits, 5, 1);
+  const uint64_t limit = shared_.engine_stats.write_limit;
+  throttle_.Tick(limit, shared_.core.configuration().voters.size());
+  const HostState& node = context_.node;
+  if (limit == 0 || shared_.IsLeader() || !shared_.HasLeader()) return;
+  // Slower writes would not help a disk that is full or faulty.
+  if (node.disk_low || node.disk_health.status().condition != DiskCondition::kOk) return;
+  if (node.cluster_version >= kv::kVersionWithWriteLimits &&
+      node.ticks % kTicksBetweenWriteLimits == 0) {
+    context_.Send(shared_.core.leader().node, WriteLimit{shared_.shard, shared_.self, limit});
+  }
+}
+
+void ReplicaWrites::OnWriteLimit(const WriteLimit& limit) {
+  if (!shared_.core.configuration().IsVoter(limit.from.replica)) return;
+  throttle_.OnFollowerLimit(limit.from.node, limit.bytes_per_second);
+}
+
 void ReplicaWrites::ProposeOrForward() {
   if (!writes_.has_waiting()) return;
   if (shared_.IsLeader()) {

@@ -27,7 +27,8 @@ class ReplicaWrites {
   void RunCommand(kv::Operation operation, WriteDone done);
   void ProposeOrForward();
 
-  void Tick() { throttle_.Tick(shared_.engine_stats.level0_files); }
+  void Tick();
+  void OnWriteLimit(const WriteLimit& limit);
   void OnAppended(const std::vector<raft::Entry>& entries);
   void OnSnapshotInstalled(LogIndex index);
   // Records that the writes up to this entry have reached a stage, and tells the stage observer.

@@ -1,15 +1,18 @@
-// Slows a leader's proposals while its engine falls behind with compactions, so that LevelDB's own
-// brakes, a sleep for each batch and then a full stop, stay unused.
+// Slows a leader's proposals while the shard's engines are behind with their compactions, so that
+// LevelDB's own brakes, a sleep for each batch and then a full stop, stay unused.
 //
-// The limit is a share of the rate at which the shard wrote before, so it fits any machine. It
-// changes gradually, because callers that wait for one shard are missing at all others.
+// Each engine names a limit (storage::EngineStats::write_limit). The rate follows gradually,
+// because callers that wait for one shard are missing at all others.
 #ifndef FLOTILLA_NODE_REPLICA_SERVING_WRITE_THROTTLE_H_
 #define FLOTILLA_NODE_REPLICA_SERVING_WRITE_THROTTLE_H_
 
+#include <cstddef>
 #include <cstdint>
+#include <map>
 
 #include "base/clock.h"
 #include "base/executor.h"
+#include "base/ids.h"
 #include "base/limit.h"
 
 namespace flotilla::node {
@@ -26,21 +29,32 @@ class WriteThrottle {
   WriteThrottle(const WriteThrottle&) = delete;
   WriteThrottle& operator=(const WriteThrottle&) = delete;
 
-  void Tick(int level0_files);
+  // Takes the limit of another voter, which counts for a second.
+  void OnFollowerLimit(NodeId follower, uint64_t limit);
+  void Tick(uint64_t own_limit, size_t voters);
   bool MayPropose();
   void OnProposed(uint64_t bytes);
 
  private:
+  struct FollowerLimit {
+    double bytes_per_second = 0;
+    MonoTime until;
+  };
+
+  // Returns infinity if no engine has a limit.
+  double TargetRate(uint64_t own_limit, size_t voters) const;
+
   const Clock& clock_;
   Executor& executor_;
   Task on_open_;
-
+  std::map<NodeId, FollowerLimit> followers_;
   MonoTime last_tick_;
   uint64_t bytes_since_tick_ = 0;
-  // A moving average, which stands still while the throttle acts.
-  double free_bytes_per_second_ = 0;
-  // The allowed part of that rate. With 1 there is no limit.
-  double share_ = 1;
+  // These are bytes per second: a moving average, its value before the throttle acted, and what is
+  // allowed now. With 0 there is no limit.
+  double recent_rate_ = 0;
+  double free_rate_ = 0;
+  double allowed_rate_ = 0;
   MonoTime paused_until_;
   TimerId timer_ = 0;
 };

@@ -44,6 +44,7 @@ enum class MessageKind : uint8_t {
   kDigestReport,
   kScrubVerdict,
   kDiskReport,
+  kWriteLimit,
   kClockQuestion,
   kClockAnswer,
 };
