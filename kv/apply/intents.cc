@@ -59,9 +59,19 @@ void ApplyFields(std::vector<FieldIntent> fields, PendingRows& rows) {
   }
 }
 
-absl::Status RecordIntent(const TxnPart& part, const Intent& intent, KeyRows& keys) {
-  // The lock has the deadline only of a key that was live at the prepare.
+// By key, whether the last recorded intent has left a row. Only in a shared commit does another
+// follow.
+using RecordedKeys = std::map<std::string_view, bool>;
+
+absl::Status RecordIntent(const TxnPart& part, const Intent& intent, RecordedKeys& recorded,
+                          KeyRows& keys) {
+  const auto [earlier, is_first] = recorded.try_emplace(intent.key);
+  const bool had_row = std::exchange(earlier->second, intent.row.has_value());
+  if (!is_first && !had_row && !intent.row.has_value()) return absl::OkStatus();
+  // The lock has the deadline only of a key that was live at the prepare. Nothing expires between
+  // two intents.
   const bool was_live =
+      !is_first ||
       std::ranges::lower_bound(part.keys, intent.key, {}, &KeyLock::key)->deadline_ms != 0;
   if (!intent.row.has_value()) {
     return keys.RecordPreparedDelete(intent.key, intent.deleted_version, was_live);
@@ -101,9 +111,10 @@ absl::Status RecordChangesOf(const TxnPart& part, const CommandScope& scope) {
   FLOTILLA_ASSIGN_OR_RETURN(const std::vector<Intent> intents, LoadIntents(scope.rows, part));
   scope.budget.Spend(part.bytes);
   KeyRows keys(scope);
+  RecordedKeys recorded;
   for (const Intent& intent : intents) {
     if (!scope.slot_range.Contains(sharding::SlotOf(intent.key))) continue;
-    FLOTILLA_RETURN_IF_ERROR(RecordIntent(part, intent, keys));
+    FLOTILLA_RETURN_IF_ERROR(RecordIntent(part, intent, recorded, keys));
   }
   return absl::OkStatus();
 }
@@ -112,9 +123,10 @@ absl::Status ApplyIntents(const TxnPart& part, const CommandScope& scope) {
   FLOTILLA_ASSIGN_OR_RETURN(std::vector<Intent> intents, LoadIntents(scope.rows, part));
   scope.budget.Spend(part.bytes);
   KeyRows keys(scope);
+  RecordedKeys recorded;
   for (Intent& intent : intents) {
     if (!scope.slot_range.Contains(sharding::SlotOf(intent.key))) continue;
-    if (!part.is_recorded()) FLOTILLA_RETURN_IF_ERROR(RecordIntent(part, intent, keys));
+    if (!part.is_recorded()) FLOTILLA_RETURN_IF_ERROR(RecordIntent(part, intent, recorded, keys));
     if (intent.hands_over_hash) FLOTILLA_RETURN_IF_ERROR(keys.DetachHash(intent.key));
     if (intent.fields.has_value()) ApplyFields(*std::move(intent.fields), scope.rows);
     if (intent.row.has_value()) {

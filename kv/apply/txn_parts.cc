@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <iterator>
 #include <map>
 #include <optional>
 #include <set>
@@ -62,7 +63,8 @@ class PartRunner {
     CommandScope unrecorded = scope_;
     unrecorded.recording = {};
     const NestedScope trial(unrecorded);
-    FLOTILLA_ASSIGN_OR_RETURN(CommandResult result, RunOperations(trial));
+    FLOTILLA_ASSIGN_OR_RETURN(CommandResult result,
+                              body_.shares.has_value() ? RunShares(trial) : RunOperations(trial));
     if (refusal_.has_value()) return PreparedPart{*std::move(refusal_)};
     FLOTILLA_CHECK(result.code == ResultCode::kOk || intents_.empty());
     // The coordinator commits only if some shard reports bytes.
@@ -70,7 +72,7 @@ class PartRunner {
     FLOTILLA_CHECK_EQ(part_.ranges.size(), body_.ranges.size());
     scope_.revision = trial.scope().revision;
     if (trial.scope().expiry.HasDeadlines()) KeepClockRunning(scope_);
-    if (prepares_removals) NoteVersionsOfDeletions(result);
+    if (prepares_removals && !body_.shares.has_value()) NoteVersionsOfDeletions(result);
     // A failed operation keeps shared locks, because it counts only if all conditions hold
     // meanwhile.
     result.votes = {{.code = std::exchange(result.code, ResultCode::kPrepared),
@@ -81,7 +83,8 @@ class PartRunner {
       const auto lock = std::ranges::lower_bound(part_.keys, intent.key, {}, &KeyLock::key);
       FLOTILLA_CHECK_MSG(lock != part_.keys.end() && lock->key == intent.key,
                          "an intent has no lock");
-      FLOTILLA_CHECK(slots_.Contains(lock->slot) && !lock->has_intent);
+      FLOTILLA_CHECK(slots_.Contains(lock->slot) &&
+                     (!lock->has_intent || body_.shares.has_value()));
       lock->has_intent = true;
     }
     constexpr uint64_t kBytesPerLock = 64;  // in memory, without its key
@@ -226,6 +229,34 @@ class PartRunner {
     intent_bytes_ = collected.bytes;
     if (intent_bytes_ > scope_.limits.max_command_bytes) refusal_ = {.code = ResultCode::kTooLarge};
     return result;
+  }
+
+  // Each caller sees the rows of those before, and leaves intents of its own. If one fails, the
+  // coordinator runs them all separately.
+  absl::StatusOr<CommandResult> RunShares(const NestedScope& trial) {
+    CommandResult all{.conditions_held = true};
+    for (const uint32_t count : *body_.shares) {
+      const TxnBody own = body_.Slice(all.nested.size(), count);
+      PartRunner share(own, slots_, trial.scope());
+      NestedScope nested(trial.scope());
+      FLOTILLA_ASSIGN_OR_RETURN(CommandResult result, share.RunOperations(nested));
+      intent_bytes_ += share.intent_bytes_;
+      if (result.code != ResultCode::kOk || intent_bytes_ > scope_.limits.max_command_bytes ||
+          !IsWithinLimits()) {
+        return refusal_.emplace(CommandResult{.code = ResultCode::kTooLarge});
+      }
+      FLOTILLA_CHECK_EQ(result.nested.size(), count);
+      nested.Commit();
+      share.NoteVersionsOfDeletions(result);
+      for (Intent& intent : share.intents_) {
+        // A version from the commit would be above that of the next caller's write.
+        if (!intent.row && !intent.deleted_version)
+          intent.deleted_version = ++trial.scope().revision;
+        intents_.push_back(std::move(intent));
+      }
+      std::ranges::move(result.nested, std::back_inserter(all.nested));
+    }
+    return all;
   }
 
   std::vector<std::string_view> KeysWritten(const CommandResult& result) const {

@@ -1,6 +1,7 @@
 #include "kv/apply/txn_steps.h"
 
 #include <algorithm>
+#include <map>
 #include <string_view>
 #include <utility>
 #include <vector>
@@ -13,6 +14,7 @@
 #include "kv/lock_table.h"
 #include "kv/rows/change_log.h"
 #include "kv/rows/kept_ranges.h"
+#include "kv/rows/rows.h"
 #include "kv/typed_results.h"
 
 namespace flotilla::kv {
@@ -111,7 +113,10 @@ absl::StatusOr<CommandResult> TxnSteps::Run(const DecideTxn& decide, const Comma
   DecideTxnResult result{.commit = found->decision, .finished_slots = scope.slot_range};
   if (found->is_committed()) return result.ToResult(decide.id);
   if (!decide.answer.empty()) {
-    FLOTILLA_ASSIGN_OR_RETURN(result.is_answer_accepted, StoreAnswer(*found, decide.answer, scope));
+    const SessionAnswer own{found->session_token, found->sequence, 0, decide.answer};
+    const std::span<const SessionAnswer> answers =
+        own.session_token.empty() ? std::span(decide.shared_answers) : std::span(&own, 1);
+    FLOTILLA_ASSIGN_OR_RETURN(result.is_answer_accepted, StoreAnswers(answers, scope));
   }
   if (!result.is_answer_accepted || decide.prepares.empty()) {
     FLOTILLA_RETURN_IF_ERROR(Settle(decide.id, LogPosition(), scope));
@@ -127,21 +132,39 @@ absl::StatusOr<CommandResult> TxnSteps::Run(const DecideTxn& decide, const Comma
   return result.ToResult(decide.id);
 }
 
-absl::StatusOr<bool> TxnSteps::StoreAnswer(const TxnRecord& record, const std::string& answer,
-                                           const CommandScope& scope) {
-  if (record.session_token.empty()) return true;
-  const absl::StatusOr<SessionToken> token = DecodeSessionToken(record.session_token);
-  if (!token.ok()) return absl::DataLossError("the record of a transaction is malformed");
-  Session* const session = sessions_.Use(*token, position_, /*acknowledged_below=*/0, scope.rows);
-  // A call and its retry may both be pending, and only one of them may take effect.
-  if (session == nullptr || sessions_.HoldsAnswer({*token, record.sequence}) ||
-      record.sequence < session->acknowledged_below()) {
-    return false;
+absl::StatusOr<bool> TxnSteps::StoreAnswers(std::span<const SessionAnswer> answers,
+                                            const CommandScope& scope) {
+  struct Call {
+    WriteIdentity identity;
+    CommandResult result;
+    Session* session = nullptr;
+  };
+  // A restarted replica takes the sessions of one command to be used in the order of their rows.
+  std::map<std::pair<std::string, uint64_t>, Call> calls;
+  for (const SessionAnswer& answer : answers) {
+    const absl::StatusOr<SessionToken> token = DecodeSessionToken(answer.session_token);
+    if (!token.ok()) return absl::DataLossError("the session of a transaction is malformed");
+    absl::StatusOr<CommandResult> result = DecodeResult(answer.result);
+    if (!result.ok()) return false;
+    calls[{SessionRowKey(*token, LogIndex()), answer.sequence}] = {
+        {*token, answer.sequence, answer.acknowledged_below}, *std::move(result)};
   }
-  const bool is_oldest = record.sequence == session->acknowledged_below();
-  const absl::StatusOr<CommandResult> decoded = DecodeResult(answer);
-  if (!decoded.ok() || !sessions_.HasRoom(*session, /*ignores_bytes=*/is_oldest)) return false;
-  sessions_.Record(session, record.sequence, *decoded);
+  // A call and its retry may both be pending, and only one of them may take effect.
+  if (calls.size() < answers.size()) return false;
+  for (auto& [place, call] : calls) {
+    call.session = sessions_.Use(*call.identity.session, position_,
+                                 call.identity.acknowledged_below, scope.rows);
+  }
+  size_t earlier = 0;  // calls of the same session
+  for (const Session* last = nullptr; const auto& [place, call] : calls) {
+    if (call.session == nullptr || sessions_.HoldsAnswer(call.identity)) return false;
+    if (call.identity.sequence < call.session->acknowledged_below()) return false;
+    earlier = std::exchange(last, call.session) == call.session ? earlier + 1 : 0;
+    const bool is_oldest = call.identity.sequence == call.session->acknowledged_below();
+    if (!sessions_.HasRoom(*call.session, /*ignores_bytes=*/is_oldest, earlier)) return false;
+  }
+  for (auto& [place, call] : calls)
+    sessions_.Record(call.session, call.identity.sequence, call.result);
   return true;
 }
 

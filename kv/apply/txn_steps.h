@@ -8,6 +8,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <span>
 #include <string>
 
 #include "absl/status/status.h"
@@ -79,9 +80,9 @@ class TxnSteps {
                                         const CommandScope& scope);
   // Unlocks the transaction's part, and applies its intents if they come from `prepare`.
   absl::Status Settle(const TxnId& id, const LogPosition& prepare, const CommandScope& scope);
-  // Returns false if the session can no longer take the answer, so that the transaction must abort.
-  absl::StatusOr<bool> StoreAnswer(const TxnRecord& record, const std::string& answer,
-                                   const CommandScope& scope);
+  // Stores all or none. Returns whether their sessions have accepted them.
+  absl::StatusOr<bool> StoreAnswers(std::span<const SessionAnswer> answers,
+                                    const CommandScope& scope);
   LogPosition Here() const { return {applied_.descriptor.shard, applied_.index.value()}; }
 
   AppliedState& applied_;

@@ -1,7 +1,9 @@
 #include "kv/commands/txn_operations.h"
 
 #include <algorithm>
+#include <numeric>
 #include <optional>
+#include <span>
 #include <variant>
 
 namespace flotilla::kv {
@@ -48,6 +50,9 @@ void TxnBody::Validate(Validator& check) const {
   check.Require(operations.empty() || call.commands.empty(), "both operations and Redis commands");
   check.Require(!reservation.has_value() || reservation->is_reservation(),
                 "a malformed reservation");
+  check.Require(
+      !shares.has_value() || std::accumulate(shares->begin(), shares->end(), size_t{0}) == size(),
+      "the shares of a commit do not add up");
   call.ValidateInTxn(check);
   for (const Condition& condition : conditions) check.Value(condition.value);
   for (const SimpleOperation& operation : operations) {
@@ -95,7 +100,30 @@ TxnBody TxnBody::PartIn(const sharding::SlotRange& slots) const {
   for (const std::string& key : reserved_keys) {
     if (slots.Contains(sharding::SlotOf(key))) part.reserved_keys.push_back(key);
   }
+  if (!shares.has_value()) return part;
+  part.shares.emplace();
+  size_t next = 0;
+  for (const uint32_t share : *shares) {
+    uint32_t& kept = part.shares->emplace_back();
+    for (const size_t end = next + share; next < end; ++next) {
+      const std::string_view key =
+          operations.empty() ? call.commands[next][1] : KeyOf(operations[next]);
+      if (slots.Contains(sharding::SlotOf(key))) ++kept;
+    }
+  }
   return part;
+}
+
+TxnBody TxnBody::Slice(size_t first, size_t count) const {
+  const auto slice_of = [&](const auto& all) {
+    const auto some = all.empty() ? std::span(all) : std::span(all).subspan(first, count);
+    return std::vector(some.begin(), some.end());
+  };
+  return {.operations = slice_of(operations),
+          .call = {.commands = slice_of(call.commands),
+                   .is_transaction = call.is_transaction,
+                   .resp3 = call.resp3,
+                   .unix_ms = call.unix_ms}};
 }
 
 }  // namespace flotilla::kv

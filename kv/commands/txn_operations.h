@@ -57,11 +57,15 @@ struct TxnBody {
   std::vector<std::string> reserved_keys{};
   // Each shard ends this reservation before it looks at the rest of the body.
   std::optional<TxnId> reservation{};
+  // Set if several callers share the commit (decision 46): the number of operations or commands
+  // that each has, in their order. Each caller's writes then have their own events.
+  std::optional<std::vector<uint32_t>> shares{};
 
   static void Fields(auto& self, auto& codec) {
     codec(self.conditions, self.ranges, self.operations, self.call, self.reserved_keys);
-    codec.Flags(self.reservation);
+    codec.Flags(self.reservation, self.shares);
     if (self.reservation.has_value()) codec(*self.reservation);
+    if (self.shares.has_value()) codec(*self.shares);
   }
   void ListKeys(KeyVisitor use) const;
   bool Grows() const;
@@ -72,6 +76,9 @@ struct TxnBody {
   std::vector<sharding::SlotRange> Slots() const;
   // The lowest of those slots. Locks that are taken in the order of slots cannot deadlock.
   sharding::Slot Home() const;
+  size_t size() const { return operations.size() + call.commands.size(); }
+  // The operations or commands from `first` on, and nothing else.
+  TxnBody Slice(size_t first, size_t count) const;
   // What concerns these slots, in the same order. It has all the ranges.
   TxnBody PartIn(const sharding::SlotRange& slots) const;
   void ListKeysIn(const sharding::SlotRange& slots, KeyVisitor use) const;
@@ -84,10 +91,11 @@ struct BeginTxn {
 
   static constexpr std::string_view kName = "begin_txn";
   static constexpr Role kRole = Role::kData;
-  // Followers treat it like a put: it is the whole commit of a script within one shard.
   static constexpr Handling kHandling{
       .queue = LeaderQueue::kTransactions, .may_be_applied_late = true, .names_user = true};
   static constexpr Tag kTags[] = {{.number = 36, .since = 3}};
+  static constexpr uint32_t kNewestVersion = 4;
+  uint32_t VersionNeeded() const { return body.shares.has_value() ? 4 : 3; }
   static void Fields(auto& self, auto& codec) { codec(self.body); }
   sharding::Slot AddressedSlot() const { return body.Home(); }
   void ListKeys(KeyVisitor use) const { body.ListKeys(use); }
@@ -111,14 +119,29 @@ struct PrepareTxn {
 
   static constexpr std::string_view kName = "prepare_txn";
   static constexpr Role kRole = Role::kInternal;
-  static constexpr Handling kHandling{.queue = LeaderQueue::kTransactions};
+  static constexpr Handling kHandling{.queue = LeaderQueue::kTransactions,
+                                      .may_be_applied_late = true};
   static constexpr Tag kTags[] = {{.number = 37, .since = 3}};
+  static constexpr uint32_t kNewestVersion = 4;
+  uint32_t VersionNeeded() const { return body.shares.has_value() ? 4 : 3; }
   static void Fields(auto& self, auto& codec) {
     codec(self.id, self.slots, self.body, self.wait_ms);
   }
   sharding::Slot AddressedSlot() const { return slots.first; }
   bool Grows() const { return body.Grows(); }
   void Validate(Validator& check) const { body.Validate(check); }
+};
+
+// The result of one call, and its place in a session.
+struct SessionAnswer {
+  std::string session_token;  // encoded
+  uint64_t sequence = 0;
+  uint64_t acknowledged_below = 0;
+  std::string result{};  // encoded
+
+  static void Fields(auto& self, auto& codec) {
+    codec(self.session_token, self.sequence, self.acknowledged_below, self.result);
+  }
 };
 
 // Ends a pending record, and finishes the home's own part. kNotFound: there is no record.
@@ -128,12 +151,20 @@ struct DecideTxn {
   std::string answer{};
   // All parts, if the transaction commits writes. Otherwise the record is deleted.
   std::vector<PreparedSlots> prepares{};
+  // The record of a shared commit names no session. It commits only if all these are accepted.
+  std::vector<SessionAnswer> shared_answers{};
 
   static constexpr std::string_view kName = "decide_txn";
   static constexpr Role kRole = Role::kInternal;
-  static constexpr Handling kHandling{};
-  static constexpr Tag kTags[] = {{.number = 38, .since = 3}};
-  static void Fields(auto& self, auto& codec) { codec(self.id, self.answer, self.prepares); }
+  static constexpr Handling kHandling{.may_be_applied_late = true};
+  static constexpr Tag kPlain{.number = 38, .since = 3};
+  static constexpr Tag kShared{.number = 46, .since = 4};
+  static constexpr Tag kTags[] = {kPlain, kShared};
+  Tag tag() const { return shared_answers.empty() ? kPlain : kShared; }
+  static void Fields(auto& self, auto& codec) {
+    codec(self.id, self.answer, self.prepares);
+    if (codec.Has(kShared)) codec(self.shared_answers);
+  }
   sharding::Slot AddressedSlot() const { return id.home; }
   bool Grows() const { return false; }
   void Validate(Validator& check) const {
@@ -151,7 +182,7 @@ struct FinishTxn {
 
   static constexpr std::string_view kName = "finish_txn";
   static constexpr Role kRole = Role::kInternal;
-  static constexpr Handling kHandling{.passes_overload = true};
+  static constexpr Handling kHandling{.passes_overload = true, .may_be_applied_late = true};
   static constexpr Tag kTags[] = {{.number = 39, .since = 3}};
   static void Fields(auto& self, auto& codec) {
     codec(self.id, self.slot, self.prepare, self.decision);
@@ -186,7 +217,7 @@ struct ForgetTxns {
 
   static constexpr std::string_view kName = "forget_txns";
   static constexpr Role kRole = Role::kInternal;
-  static constexpr Handling kHandling{};
+  static constexpr Handling kHandling{.may_be_applied_late = true};
   static constexpr Tag kTags[] = {{.number = 40, .since = 3}};
   static void Fields(auto& self, auto& codec) { codec(self.ids, self.finishes); }
   bool Grows() const { return false; }

@@ -205,8 +205,8 @@ bool Sessions::HoldsAnswer(const WriteIdentity& identity) const {
   return held != answers.end() && held->sequence == identity.sequence;
 }
 
-bool Sessions::HasRoom(const Session& session, bool ignores_bytes) const {
-  return session.answers_.size() < limits_.max_results_per_session &&
+bool Sessions::HasRoom(const Session& session, bool ignores_bytes, size_t promised_answers) const {
+  return session.answers_.size() + promised_answers < limits_.max_results_per_session &&
          (ignores_bytes ||
           session.bytes_ + session.new_answers_.size() < limits_.max_bytes_per_session);
 }

@@ -105,7 +105,7 @@ class Sessions {
   // Whether a write with this identity is a retry, whose answer FindAnswer would read.
   bool HoldsAnswer(const WriteIdentity& identity) const;
   // With `ignores_bytes`, only the number of answers counts.
-  bool HasRoom(const Session& session, bool ignores_bytes) const;
+  bool HasRoom(const Session& session, bool ignores_bytes, size_t promised_answers = 0) const;
   // Precondition: this entry has used the session, and no answer is recorded for `sequence`.
   void Record(Session* session, uint64_t sequence, const CommandResult& result);
 

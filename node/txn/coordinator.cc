@@ -42,10 +42,36 @@ Error FailureOfPrepare(Error error) {
   return error;
 }
 
+std::vector<kv::SessionAnswer> AnswersFor(const std::vector<kv::WriteIdentity>& sharers,
+                                          const std::vector<kv::CommandResult>& results) {
+  std::vector<kv::SessionAnswer> answers;
+  for (size_t i = 0; i < results.size(); ++i) {
+    const auto& [session, sequence, acknowledged_below] = sharers[i];
+    if (!session.has_value()) continue;
+    answers.push_back({kv::EncodeSessionToken(*session), sequence, acknowledged_below,
+                       kv::EncodeResult(results[i])});
+  }
+  return answers;
+}
+
 }  // namespace
 
-void Coordinator::Run(PendingWrite write, kv::TxnBody body, bool has_session) {
-  Begin(std::make_unique<Call>(Call{std::move(write), std::move(body), has_session}));
+std::vector<kv::CommandResult> DivideAnswer(kv::CommandResult answer,
+                                            const std::vector<uint32_t>& shares) {
+  std::vector<kv::CommandResult> answers;
+  if (answer.code != kv::ResultCode::kOk || !answer.conditions_held) return answers;
+  auto next = std::make_move_iterator(answer.nested.begin());
+  for (const uint32_t count : shares) {
+    answers.push_back({.nested = std::vector(next, next + count), .conditions_held = true});
+    next += count;
+  }
+  return answers;
+}
+
+void Coordinator::Run(PendingWrite write, kv::TxnBody body, bool has_session,
+                      std::vector<kv::WriteIdentity> sharers) {
+  Begin(std::make_unique<Call>(
+      Call{std::move(write), std::move(body), has_session, std::move(sharers)}));
 }
 
 void Coordinator::Begin(std::unique_ptr<Call> call) {
@@ -57,7 +83,10 @@ void Coordinator::Begin(std::unique_ptr<Call> call) {
         OnBegun(std::move(call), std::move(reply));
       }));
   // Unless the shard splits first, such a transaction commits at once and takes no locks.
-  if (slot_range.Contains(slots.back().last)) return context_.propose(std::move(attempt));
+  if (slot_range.Contains(slots.back().last)) {
+    FLOTILLA_CHECK_MSG(begun.sharers.empty(), "a commit would bypass the sessions of its callers");
+    return context_.propose(std::move(attempt));
+  }
   waiters_.AddBegin(std::move(attempt), begun.body);
 }
 
@@ -157,10 +186,16 @@ void Coordinator::Decide(const kv::TxnId& id, Attempt attempt) {
   kv::DecideTxn decide{id,
                        attempt.call->has_session ? kv::EncodeResult(answer) : kv::EncodeResult({}),
                        std::move(prepares)};
+  size_t bytes = decide.answer.size();
+  if (!attempt.call->sharers.empty()) {
+    decide.shared_answers =
+        AnswersFor(attempt.call->sharers, DivideAnswer(answer, *attempt.call->body.shares));
+    for (const kv::SessionAnswer& one : decide.shared_answers) bytes += one.result.size();
+  }
   // A batch of deletes has a few bytes of answer for each key, and must always pass.
   constexpr size_t kBytesPerSmallResult = 32;
-  if (decide.answer.size() > kBytesPerSmallResult * answer.nested.size()) {
-    if (const auto refusal = context_.take_room(decide.answer.size())) return give_up(*refusal);
+  if (bytes > kBytesPerSmallResult * answer.nested.size()) {
+    if (const auto refusal = context_.take_room(bytes)) return give_up(*refusal);
   }
   const MonoTime deadline = attempt.call->write.request.context.deadline;
   finisher_.Decide(std::move(decide), std::move(locked), deadline,
@@ -176,7 +211,8 @@ void Coordinator::OnDecided(std::unique_ptr<Call> call, kv::CommandResult answer
   const auto decided = kv::DecideTxnResult::From(reply.result);
   // The session has refused the answer, or the record was aborted. Another BeginTxn tells which.
   if (!decided.is_answer_accepted) return RetryOrFail(std::move(call), TxnConflict());
-  if (decided.is_committed()) context_.metrics.txns_committed.Add();
+  if (decided.is_committed())
+    context_.metrics.txns_committed.Add(call->body.shares ? call->body.shares->size() : 1);
   call->write.Answer({.error = {}, .result = std::move(answer)});
 }
 

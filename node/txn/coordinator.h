@@ -25,13 +25,19 @@
 
 namespace flotilla::node {
 
+// Divides the answer to a shared commit among its callers. The result is empty if it has failed.
+std::vector<kv::CommandResult> DivideAnswer(kv::CommandResult answer,
+                                            const std::vector<uint32_t>& shares);
+
 class Coordinator {
  public:
   Coordinator(const TxnContext& context, TxnLockWaiters& waiters, Finisher& finisher)
       : context_(context), waiters_(waiters), finisher_(finisher) {}
 
-  // `body` is that of the BeginTxn in `write`.
-  void Run(PendingWrite write, kv::TxnBody body, bool has_session);
+  // `body` is that of the BeginTxn in `write`. A shared commit has no session of its own, and
+  // `sharers` has the identity for each of its shares.
+  void Run(PendingWrite write, kv::TxnBody body, bool has_session,
+           std::vector<kv::WriteIdentity> sharers = {});
   // Whether the transaction waits for votes.
   bool IsPreparing(const kv::TxnId& id) const { return preparing_.contains(id); }
   // Fails those transactions, which nobody can commit any more.
@@ -42,6 +48,7 @@ class Coordinator {
     PendingWrite write;
     kv::TxnBody body;
     bool has_session = false;
+    std::vector<kv::WriteIdentity> sharers{};
     bool is_retry = false;
   };
   struct Attempt {

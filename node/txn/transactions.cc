@@ -14,9 +14,8 @@ void Transactions::Take(PendingWrite write, absl::StatusOr<kv::Command> command)
   const absl::Status valid =
       command.ok() ? kv::Validate(*command, context_.applied.limits) : command.status();
   if (!valid.ok()) return write.Answer({.error = InvalidRequest(valid), .result = {}});
-  if (auto* const begin = std::get_if<kv::BeginTxn>(&command->operation)) {
-    coordinator_.Run(std::move(write), std::move(begin->body),
-                     command->identity.session.has_value());
+  if (std::holds_alternative<kv::BeginTxn>(command->operation)) {
+    shared_commits_.Run(std::move(write), *std::move(command));
   } else if (const auto* const prepare = std::get_if<kv::PrepareTxn>(&command->operation)) {
     ages_.OnPrepare(write.request.context.deadline);
     waiters_.AddPrepare(std::move(write), *prepare);
@@ -41,6 +40,7 @@ void Transactions::Tick() {
   ages_.Tick(is_preparing);
   if (!context_.IsLeader()) return;
   waiters_.OnLocksChanged();
+  shared_commits_.Tick();
   finisher_.Tick(is_preparing);
   hold_keeper_.Check();
   opener_.Tick();
@@ -52,6 +52,7 @@ void Transactions::OnApplied() {
 }
 
 void Transactions::Fail(const Error& error) {
+  shared_commits_.Fail(error);
   coordinator_.Fail(error);
   finisher_.Clear();
   waiters_.Fail(error);

@@ -16,6 +16,7 @@
 #include "node/txn/finisher.h"
 #include "node/txn/hold_keeper.h"
 #include "node/txn/lock_ages.h"
+#include "node/txn/shared_commits.h"
 #include "node/txn/snapshot_read_opener.h"
 #include "node/txn/txn_context.h"
 #include "node/txn/txn_lock_waiters.h"
@@ -48,6 +49,7 @@ class Transactions {
   TxnLockWaiters waiters_{context_, ages_};
   Finisher finisher_{context_};
   Coordinator coordinator_{context_, waiters_, finisher_};
+  SharedCommits shared_commits_{context_, coordinator_};
   HoldKeeper hold_keeper_{context_, ages_};
   SnapshotReadOpener opener_;
 };

@@ -40,6 +40,7 @@ class ShardRouter {
 
 struct TxnContext {
   const kv::AppliedState& applied;
+  const uint32_t& cluster_version;
   NodeEnvironment& env;
   NodeMetrics& metrics;
   ShardRouter& router;

@@ -50,6 +50,7 @@ class Evaluator::BatchRun {
   Evaluation Run(const Jobs& jobs, const BatchInput& input) && {
     Evaluation evaluation;
     size_t kept_effects = 0;
+    std::vector<uint32_t> shares;
     for (const auto& job : jobs) {
       job->is_running = true;
       JobResult result = RunJob(*job);
@@ -57,6 +58,8 @@ class Evaluator::BatchRun {
       // It may fit in a batch of its own.
       if (!evaluation.results.empty() && ExceededLimit().has_value()) break;
       if (!evaluation.results.emplace_back(std::move(result)).error.ok()) break;
+      if (effects_.size() > kept_effects)
+        shares.push_back(static_cast<uint32_t>(effects_.size() - kept_effects));
       kept_effects = effects_.size();
       evaluation.bytes = reply_bytes_ + effects_.bytes();
       if (instructions_ >= kBatchInstructions || evaluation.bytes >= kBatchBytes) break;
@@ -66,6 +69,11 @@ class Evaluator::BatchRun {
     evaluation.commit.call = {.commands = std::move(effects_).TakeFirst(kept_effects),
                               .is_transaction = true,
                               .unix_ms = kv::UnixMillis(time_)};
+    // Within a slot, every write has its event anyway.
+    if (shares.size() > 1 &&
+        sharding::SlotOf(input.keys.front().key) != sharding::SlotOf(input.keys.back().key)) {
+      evaluation.commit.shares = std::move(shares);
+    }
     if (keeps_all) NoteItems(input, evaluation);
     return evaluation;
   }

@@ -68,8 +68,6 @@ void JobRunner::Run(std::unique_ptr<Job> job) {
   SortUnique(slots);
   job->deadline = context_.shards.gateway().clock().Now() + context_.policy.timeout;
   job->seed = random_.Next();
-  // A commit across shards shows a watch only the last write of each key.
-  job->runs_alone = slots.size() > 1;
   const auto [place, is_new] = queues_.try_emplace({std::move(slots), job->auth->user()});
   place->second.waiting.push_back(std::move(job));
   if (!is_new) return;

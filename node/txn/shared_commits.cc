@@ -1,0 +1,173 @@
+#include "node/txn/shared_commits.h"
+
+#include <algorithm>
+#include <iterator>
+#include <utility>
+
+#include "base/coding.h"
+#include "base/limit.h"
+#include "kv/cluster_version.h"
+#include "node/api/errors.h"
+
+namespace flotilla::node {
+
+namespace {
+
+FLOTILLA_LIMIT(size_t, kMaxSharers, 256, 2);
+FLOTILLA_LIMIT(size_t, kMaxSharedBytes, 256 << 10, 4 << 10);
+// After this long, calls move on to the queue for locks, which keeps their deadlines.
+FLOTILLA_LIMIT(Duration, kLongestWaitToShare, 250ms, 20ms);
+
+}  // namespace
+
+void SharedCommits::Run(PendingWrite write, kv::Command command) {
+  Call call{std::move(write), std::get<kv::BeginTxn>(std::move(command.operation)).body,
+            command.identity, std::move(command.user), context_.Now()};
+  if (std::string name = QueueNameOf(call); !name.empty() && command.keyspace == 0) {
+    const auto [queue, is_new] = queues_.try_emplace(name);
+    if (!is_new) return queue->second.push_back(std::move(call));
+    ContinueAfter(call.write, std::move(name));
+  }
+  RunAlone(std::move(call));
+}
+
+std::string SharedCommits::QueueNameOf(const Call& call) const {
+  const kv::TxnBody& body = call.body;
+  const WriteRequest& request = call.write.request;
+  // A shard could not prepare the next caller's part without knowing whether a condition has held
+  // in another. Scripts share their commits where they run.
+  const bool is_plain = body.conditions.empty() && body.ranges.empty() &&
+                        body.reserved_keys.empty() && !body.reservation && !body.shares &&
+                        body.call.unix_ms == 0;
+  // The earliest deadline counts for all.
+  const bool has_time = request.context.deadline > call.arrived + 2 * kLongestWaitToShare;
+  if (!is_plain || !has_time || View(request.command).size() > kMaxSharedBytes / 4 ||
+      context_.cluster_version < kv::kVersionWithSharedCommits)
+    return {};
+
+  std::vector<std::string_view> keys;
+  body.ListKeys([&keys](const kv::KeyUse& use) { keys.emplace_back(use.key); });
+  const auto is_own = [this](std::string_view key) {
+    return context_.applied.descriptor.slot_range.Contains(sharding::SlotOf(key));
+  };
+  if (std::ranges::all_of(keys, is_own)) return {};
+  std::ranges::sort(keys);
+  keys.erase(std::ranges::unique(keys).begin(), keys.end());
+  std::string name;
+  FieldWriter{name}.Flags(body.operations.empty(), body.call.is_transaction, body.call.resp3);
+  PutString(name, request.context.principal);
+  for (const std::string_view key : keys) PutString(name, key);
+  return name;
+}
+
+void SharedCommits::ContinueAfter(PendingWrite& write, std::string queue) {
+  // A refused request may go back to the router with its callback, so that callback is no place
+  // for this.
+  PendingWrite outer = std::move(write);
+  write = PendingWrite{outer.request};
+  write.done = lifetime_.Guard([this, outer = std::move(outer), queue = std::move(queue),
+                                failures = failures_](WriteReply reply) mutable {
+    outer.milestones = reply.milestones;
+    outer.Answer(std::move(reply));
+    if (failures == failures_ && !queue.empty()) StartNext(std::move(queue));
+  });
+}
+
+void SharedCommits::StartNext(std::string queue) {
+  const auto waiting = queues_.find(queue);
+  FLOTILLA_CHECK(waiting != queues_.end());
+  std::vector<Call> calls = TakeGroup(waiting->second);
+  if (calls.empty()) {
+    queues_.erase(waiting);
+  } else {
+    Start(std::move(calls), std::move(queue));
+  }
+}
+
+void SharedCommits::Start(std::vector<Call> calls, std::string queue) {
+  if (calls.size() > 1) return RunTogether(std::move(calls), std::move(queue));
+  ContinueAfter(calls.front().write, std::move(queue));
+  RunAlone(std::move(calls.front()));
+}
+
+std::vector<SharedCommits::Call> SharedCommits::TakeGroup(std::list<Call>& waiting) const {
+  const kv::Limits& limits = context_.applied.limits;
+  std::vector<Call> calls;
+  size_t bytes = 0;
+  size_t operations = 0;
+  for (; !waiting.empty() && calls.size() < kMaxSharers; waiting.pop_front()) {
+    bytes += View(waiting.front().write.request.command).size();
+    operations += waiting.front().body.size();
+    const bool fits = bytes <= std::min(kMaxSharedBytes, limits.max_command_bytes) &&
+                      operations <= kv::MaxTxnOperations(limits);
+    if (!fits && !calls.empty()) break;
+    calls.push_back(std::move(waiting.front()));
+  }
+  return calls;
+}
+
+void SharedCommits::RunAlone(Call call) {
+  coordinator_.Run(std::move(call.write), std::move(call.body), call.identity.session.has_value());
+}
+
+void SharedCommits::RunTogether(std::vector<Call> calls, std::string queue) {
+  PendingWrite write{calls.front().write.request};
+  kv::TxnBody body = calls.front().body.Slice(0, 0);
+  body.shares.emplace();
+  std::vector<kv::WriteIdentity> sharers;
+  for (const Call& call : calls) {
+    std::ranges::copy(call.body.operations, std::back_inserter(body.operations));
+    std::ranges::copy(call.body.call.commands, std::back_inserter(body.call.commands));
+    body.shares->push_back(static_cast<uint32_t>(call.body.size()));
+    sharers.push_back(call.identity);
+    MonoTime& deadline = write.request.context.deadline;
+    deadline = std::min(deadline, call.write.request.context.deadline);
+  }
+  write.request.command =
+      MakeBytes(kv::EncodeCommand({.operation = kv::BeginTxn{body}, .user = calls.front().user}));
+  write.done = [this, calls = std::move(calls), failures = failures_](WriteReply reply) mutable {
+    OnSharedReply(std::move(calls), std::move(reply), /*may_retry=*/failures == failures_);
+  };
+  ContinueAfter(write, std::move(queue));
+  coordinator_.Run(std::move(write), std::move(body), /*has_session=*/false, std::move(sharers));
+}
+
+void SharedCommits::OnSharedReply(std::vector<Call> calls, WriteReply reply, bool may_retry) {
+  std::vector<uint32_t> shares;
+  for (const Call& call : calls) shares.push_back(static_cast<uint32_t>(call.body.size()));
+  std::vector<kv::CommandResult> answers;
+  if (reply.error.ok()) answers = DivideAnswer(std::move(reply.result), shares);
+  const bool had_no_effect =
+      reply.error.ok() ? answers.empty() : reply.error.outcome == Outcome::kNotApplied;
+  for (size_t i = 0; i < calls.size(); ++i) {
+    PendingWrite& write = calls[i].write;
+    write.milestones = reply.milestones;
+    if (!answers.empty()) {
+      write.Answer({.result = std::move(answers[i])});
+    } else if (!had_no_effect) {
+      write.Answer({.error = reply.error});
+    } else if (may_retry) {
+      RunAlone(std::move(calls[i]));
+    } else {
+      write.Answer({.error = LeadershipLost(Outcome::kNotApplied)});
+    }
+  }
+}
+
+void SharedCommits::Tick() {
+  std::vector<std::vector<Call>> late;
+  for (auto& [name, waiting] : queues_) {
+    while (!waiting.empty() && waiting.front().arrived + kLongestWaitToShare < context_.Now())
+      late.push_back(TakeGroup(waiting));
+  }
+  for (std::vector<Call>& calls : late) Start(std::move(calls), /*queue=*/{});
+}
+
+void SharedCommits::Fail(const Error& error) {
+  ++failures_;
+  for (auto& [name, waiting] : std::exchange(queues_, {})) {
+    for (Call& call : waiting) call.write.Answer({.error = error});
+  }
+}
+
+}  // namespace flotilla::node
