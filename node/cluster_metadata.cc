@@ -20,6 +20,7 @@ BalancerOptions BalancerOptionsOf(const NodeOptions& node,
   options.planner.dead_after = node.dead_after;
   options.gone_after = node.gone_after;
   options.planner.split_bytes = settings.split_bytes;
+  options.planner.max_split_bytes = settings.max_split_bytes;
   options.planner.split_load = settings.split_load;
   options.planner.min_shards_per_node = settings.min_shards_per_node;
   options.planner.max_shards_per_node = settings.max_shards_per_node;

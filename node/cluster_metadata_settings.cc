@@ -36,6 +36,7 @@ sharding::ClusterSettings ClusterMetadata::Settings() const {
   sharding::ClusterSettings settings = StoredSettings();
   settings.replicas = ReplicasWanted();
   settings.split_bytes = context_.options.split_bytes.value_or(settings.split_bytes);
+  if (context_.options.split_bytes.has_value()) settings.max_split_bytes = 0;
   settings.split_load = context_.options.split_load.value_or(settings.split_load);
   const auto raise_to = [&settings](const auto& limits) {
     settings.max_key_bytes = std::max(settings.max_key_bytes, limits.max_key_bytes);
@@ -54,7 +55,8 @@ sharding::ClusterSettings ClusterMetadata::Settings() const {
 
 // A cluster that begins at an older version stays without settings, like one of an older release.
 std::optional<sharding::ClusterSettings> ClusterMetadata::InitialSettings() const {
-  const sharding::ClusterSettings& initial = context_.options.initial_settings;
+  sharding::ClusterSettings initial = context_.options.initial_settings;
+  if (context_.node.cluster_version < kv::kVersionWithGrowingShards) initial.max_split_bytes = 0;
   if (context_.node.cluster_version < kv::kVersionWithClusterSettings) return std::nullopt;
   if (initial == sharding::ClusterSettings()) return std::nullopt;
   return initial;
@@ -63,9 +65,10 @@ std::optional<sharding::ClusterSettings> ClusterMetadata::InitialSettings() cons
 absl::Status ClusterMetadata::CheckChange(const sharding::SettingsChange& change,
                                           const kv::Metadata& metadata) const {
   FLOTILLA_RETURN_IF_ERROR(change.Check(Settings()));
-  if (const uint32_t version = context_.node.cluster_version;
-      version < kv::kVersionWithClusterSettings) {
-    return absl::UnimplementedError(NeedsUpgrade(kv::kVersionWithClusterSettings, version).message);
+  const uint32_t needed = change.max_split_bytes.value_or(0) > 0 ? kv::kVersionWithGrowingShards
+                                                                 : kv::kVersionWithClusterSettings;
+  if (const uint32_t version = context_.node.cluster_version; version < needed) {
+    return absl::UnimplementedError(NeedsUpgrade(needed, version).message);
   }
   const auto overridden = [this](const std::string& flag) {
     return absl::FailedPreconditionError("node " + ToString(context_.options.node) + " runs with " +
@@ -73,7 +76,8 @@ absl::Status ClusterMetadata::CheckChange(const sharding::SettingsChange& change
                                          ", which overrides the cluster's setting; restart the "
                                          "nodes without it");
   };
-  if (change.split_bytes && context_.options.split_bytes) return overridden("--split-size");
+  if ((change.split_bytes || change.max_split_bytes) && context_.options.split_bytes)
+    return overridden("--split-size");
   if (change.split_load && context_.options.split_load) return overridden("--split-load");
   const std::string zone = change.leader_zone.value_or("");
   const auto is_in_zone = [&zone](const auto& node) { return node.second.zone == zone; };

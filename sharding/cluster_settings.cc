@@ -9,7 +9,7 @@ namespace flotilla::sharding {
 
 namespace {
 
-constexpr RecordFormat kSettingsFormat{'Z', 1, "cluster settings"};
+constexpr RecordFormat kSettingsFormat{'Z', 2, "cluster settings"};
 
 // Shards never merge, so a slip such as 256 for 256MiB would split the cluster to its limit for
 // good.
@@ -37,7 +37,8 @@ ClusterSettings SettingsOfNewCluster(uint64_t shards, uint64_t nodes) {
   return {.split_bytes = 256 << 20,
           .split_load = 20'000,
           .min_shards_per_node = std::min<uint64_t>(at_bootstrap, 2),
-          .max_shards_per_node = 16};
+          .max_shards_per_node = 16,
+          .max_split_bytes = uint64_t{8} << 30};
 }
 
 absl::Status SettingsChange::Check(const ClusterSettings& in_effect) const {
@@ -57,6 +58,8 @@ absl::Status SettingsChange::Check(const ClusterSettings& in_effect) const {
 }
 
 ClusterSettings SettingsChange::AppliedTo(ClusterSettings settings) const {
+  // An operator who names one size gets that size.
+  if (split_bytes.has_value()) settings.max_split_bytes = 0;
 #define FLOTILLA_SETTING(field, kind, option, help) settings.field = field.value_or(settings.field);
   FLOTILLA_CLUSTER_SETTINGS(FLOTILLA_SETTING)
 #undef FLOTILLA_SETTING
@@ -64,7 +67,8 @@ ClusterSettings SettingsChange::AppliedTo(ClusterSettings settings) const {
 }
 
 std::string EncodeClusterSettings(const ClusterSettings& settings) {
-  return kSettingsFormat.Encode(settings);
+  return kSettingsFormat.Write(settings.max_split_bytes == 0 ? 1 : 2,
+                               [&](FieldWriter& codec) { codec(settings); });
 }
 
 absl::StatusOr<ClusterSettings> DecodeClusterSettings(std::string_view bytes) {

@@ -29,7 +29,9 @@
   X(min_shards_per_node, number, "min-shards-per-node",                                       \
     "Split shards until there are this many for each node")                                   \
   X(max_shards_per_node, number, "max-shards-per-node",                                       \
-    "Stop splitting by load at this many shards for each node; 0 means no limit")
+    "Stop splitting by load at this many shards for each node; 0 means no limit")             \
+  X(max_split_bytes, size, "max-split-size",                                                  \
+    "Let the split size grow up to this as nodes get more replicas; 0 keeps it fixed")
 
 namespace flotilla::sharding {
 
@@ -57,11 +59,13 @@ struct ClusterSettings {
   uint64_t split_load = 0;
   uint64_t min_shards_per_node = 0;
   uint64_t max_shards_per_node = 0;
+  uint64_t max_split_bytes = 0;
 
   static void Fields(auto& self, auto& codec) {
     codec(self.replicas, self.max_key_bytes, self.max_value_bytes, self.max_command_bytes,
           self.leader_zone, self.split_bytes, self.split_load, self.min_shards_per_node,
           self.max_shards_per_node);
+    if (codec.Since(2)) codec(self.max_split_bytes);
     codec.Require(self.replicas <= kMaxReplicas);
   }
   friend bool operator==(const ClusterSettings&, const ClusterSettings&) = default;

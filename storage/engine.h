@@ -142,6 +142,8 @@ struct SpaceUse {
   uint64_t garbage_bytes = 0;
   // For a range: the key at which the next one begins, or nullopt after the last.
   std::optional<std::string> next{};
+  // For the whole state: the keys of some live rows, drawn in proportion to the rows' sizes.
+  std::vector<std::string> live_keys{};
 };
 
 class Engine : public StateReader {

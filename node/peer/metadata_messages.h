@@ -29,6 +29,9 @@ struct ShardReport {
   LoadSample load_sample;
   // The rows of the replicas are known to differ. Reported from kv::kVersionWithCopyHistory on.
   bool divergent = false;
+  // The slots of randomly drawn bytes, if the shard is above the split size. Reported from
+  // kv::kVersionWithGrowingShards on.
+  std::vector<sharding::Slot> size_sample{};
 
   friend bool operator==(const ShardReport&, const ShardReport&) = default;
 };
@@ -51,7 +54,9 @@ struct MetadataReport {
   static constexpr uint8_t kOfLowDisk = 22;
   static constexpr uint8_t kWithAlarms = 33;
   static constexpr uint8_t kOfBadDisk = 39;
-  static constexpr uint8_t kTags[] = {kPlain, kWithLoad, kOfLowDisk, kWithAlarms, kOfBadDisk};
+  static constexpr uint8_t kWithSizes = 41;
+  static constexpr uint8_t kTags[] = {kPlain,      kWithLoad,  kOfLowDisk,
+                                      kWithAlarms, kOfBadDisk, kWithSizes};
   // The oldest tag that can carry the report.
   uint8_t tag() const;
   static void Fields(auto& self, auto& codec) {
@@ -68,7 +73,9 @@ struct MetadataReport {
     codec(self.nodes_digest);
     if (codec.Has(kWithAlarms)) return;
     codec(self.disk);
-    codec.Require(self.disk == DiskCondition::kSlow || self.disk == DiskCondition::kHung);
+    codec.Require(self.disk <= DiskCondition::kHung);
+    if (codec.Has(kOfBadDisk)) return codec.Require(self.disk != DiskCondition::kOk);
+    for (auto& shard : self.shards) codec(shard.size_sample);
   }
   friend bool operator==(const MetadataReport&, const MetadataReport&) = default;
 };

@@ -307,7 +307,8 @@ void Balancer::Weigh(sharding::ClusterView& view) const {
     if (shard.shard == kv::kMetadataShard) continue;
     if (limit > 0 && loads_.Recent(shard.shard).value_or(0) > limit) {
       shard.divisible_load = loads_.Divisible(shard.shard);
-      shard.samples = loads_.Samples(shard.shard);
+      std::ranges::copy(loads_.Samples(shard.shard), std::back_inserter(shard.samples));
+      std::ranges::stable_sort(shard.samples, {}, &sharding::SlotSample::slot);
     }
     shard.leader_settled = settled_.contains(shard.shard);
     if (unmeasured_.empty()) shard.load = loads_.Steady(shard.shard).value_or(0);

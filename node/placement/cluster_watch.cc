@@ -104,6 +104,7 @@ std::map<ShardId, ShardReport> ShardsIn(const ClusterReports& reports) {
       shard->second.caught_up = said.caught_up;
       shard->second.learners = said.learners;
       shard->second.load_sample = said.load_sample;
+      shard->second.size_sample = said.size_sample;
       shard->second.divergent = said.divergent;
     }
   }
@@ -136,6 +137,12 @@ sharding::ClusterView ViewOf(const ClusterReports& reports,
       .shards = {}};
   for (const auto& [shard, report] : shards) {
     view.shards.push_back(ShardOf(report));
+    std::vector<sharding::SlotSample>& samples = view.shards.back().samples;
+    for (const sharding::Slot slot : report.size_sample) {
+      if (report.claim.descriptor.slot_range.Contains(slot))
+        samples.push_back({.slot = slot, .bytes = 1});
+    }
+    std::ranges::sort(samples, {}, &sharding::SlotSample::slot);
     if (shard == kv::kMetadataShard) view.shards.back().wanted = reports.metadata_replicas;
     const auto step = under_way.find(shard);
     if (step == under_way.end()) continue;

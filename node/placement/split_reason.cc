@@ -4,6 +4,8 @@
 #include <cstdint>
 #include <variant>
 
+#include "sharding/planner/shard_split.h"
+
 namespace flotilla::node {
 
 namespace {
@@ -24,7 +26,7 @@ std::string SplitReason(const sharding::PlannedStep& planned, const sharding::Cl
   const sharding::ShardView& shard =
       *std::ranges::find(view.shards, ShardOf(planned.step), &sharding::ShardView::shard);
   if (planned.cause == sharding::Cause::kSplit) {
-    return SizeAboveLimit(shard.bytes, options.split_bytes);
+    return SizeAboveLimit(shard.bytes, sharding::SplitSizeFor(view, options));
   }
   if (planned.cause == sharding::Cause::kLoadSplit) {
     return std::to_string(shard.divisible_load) + " requests per second, above the limit of " +

@@ -87,6 +87,8 @@ std::vector<ShardReport> Replica::Report() const {
   report.claim.counters.load = load.per_second;
   report.claim.counters.report = load.window;
   report.load_sample = std::move(load.sample);
+  if (context_.node.cluster_version >= kv::kVersionWithGrowingShards)
+    report.size_sample = trimmer_.SizeSample();
   report.divergent = scrubber_.ReportsDivergence() &&
                      shared_.context.node.cluster_version >= kv::kVersionWithCopyHistory;
   for (const raft::Member& voter : status.configuration.voters) {

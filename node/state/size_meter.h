@@ -7,6 +7,8 @@
 #include <algorithm>
 #include <cstdint>
 #include <optional>
+#include <utility>
+#include <vector>
 
 #include "kv/applied_state.h"
 #include "storage/engine.h"
@@ -25,7 +27,9 @@ class SizeMeter {
     return applied_.descriptor.version;
   }
   // `version` is what SweptVersion returned before the measurement began.
-  void OnMeasured(std::optional<uint64_t> version, const storage::SpaceUse& use) {
+  void OnMeasured(std::optional<uint64_t> version, const storage::SpaceUse& use,
+                  std::vector<sharding::Slot> slots = {}) {
+    slots_ = std::move(slots);
     measured_version_ = version;
     live_bytes_ = Minus(use.bytes, use.garbage_bytes);
     garbage_bytes_ = use.garbage_bytes;
@@ -39,6 +43,10 @@ class SizeMeter {
   // Whether the shard may be above the limit, which a flush and a measurement would settle.
   bool AwaitsMeasurement(uint64_t split_bytes) const {
     return split_bytes > 0 && Estimate() > split_bytes && Confirmed() <= split_bytes;
+  }
+  // Where the bytes are, if the shard is large enough to be split.
+  std::vector<sharding::Slot> Sample(uint64_t split_bytes) const {
+    return split_bytes > 0 && Confirmed() > split_bytes ? slots_ : std::vector<sharding::Slot>();
   }
   bool MayBeFarAbove(uint64_t split_bytes) const { return Estimate() / 5 * 4 > split_bytes; }
 
@@ -65,6 +73,7 @@ class SizeMeter {
   std::optional<uint64_t> measured_version_;
   uint64_t live_bytes_ = 0;
   uint64_t garbage_bytes_ = 0;
+  std::vector<sharding::Slot> slots_;
 };
 
 }  // namespace flotilla::node

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/status_macros.h"
+#include "kv/rows/rows.h"
 
 namespace flotilla::node {
 
@@ -21,6 +22,21 @@ bool ExceedsLimit(const storage::SpaceUse& use, const GarbageLimit& limit) {
 bool IsWorthRewriting(const storage::SpaceUse& part, const GarbageLimit& limit) {
   const uint64_t least = part.bytes / (limit.is_urgent ? 64 : 5);
   return part.garbage_bytes > least && part.garbage_bytes > limit.slack_bytes / 16;
+}
+
+// Leaves out the rows that belong to no key.
+std::vector<sharding::Slot> SlotsOfRows(const storage::Engine& engine,
+                                        std::vector<std::string> row_keys) {
+  std::vector<sharding::Slot> slots;
+  for (std::string& row_key : row_keys) {
+    if (row_key >= kv::FieldRowsPrefix(0) && row_key < kv::FieldRowsPrefix(UINT64_MAX)) {
+      const auto owner = engine.Get(kv::OwnerRowKey(kv::DecodeFieldRowKey(row_key).hash));
+      if (owner.ok() && owner->has_value()) row_key = **owner;
+    }
+    if (row_key > kv::DataRowKey(0, "") && row_key < kv::DataRowsEnd(0))
+      slots.push_back(sharding::SlotOf(kv::UserKey(row_key)));
+  }
+  return slots;
 }
 
 }  // namespace
@@ -50,6 +66,7 @@ absl::Status SpaceReclaimer::TakeStep(storage::Engine& engine, Pass& pass) {
   } else if (!pass.before.has_value()) {
     FLOTILLA_ASSIGN_OR_RETURN(pass.before, engine.MeasureSpace());
     pass.from.emplace();
+    pass.slots = SlotsOfRows(engine, std::move(pass.before->live_keys));
     if (!pass.limit.is_urgent && !ExceedsLimit(*pass.before, pass.limit)) {
       pass.end = Kind::kWithinLimit;
     } else if (pass.limit.is_held) {
@@ -66,6 +83,7 @@ absl::Status SpaceReclaimer::TakeStep(storage::Engine& engine, Pass& pass) {
   } else {
     FLOTILLA_ASSIGN_OR_RETURN(const storage::SpaceUse after, engine.MeasureSpace());
     pass.after = after;
+    pass.slots = SlotsOfRows(engine, std::move(pass.after->live_keys));
     if (!ExceedsLimit(after, pass.limit)) {
       pass.end = pass.has_rewritten ? Kind::kReclaimed : Kind::kWithinLimit;
     } else {
@@ -97,7 +115,8 @@ void SpaceReclaimer::BeginStep() {
           if (is_first) pass->measuring = took;
           Pause(kPause * took);
           if (!pass->end.has_value()) return queue_.push_back(pass);
-          pass->done({*pass->end, pass->measuring, pass->after ? pass->after : pass->before});
+          pass->done(
+              {*pass->end, pass->measuring, pass->after ? pass->after : pass->before, pass->slots});
         });
   }
 }

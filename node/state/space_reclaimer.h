@@ -17,10 +17,12 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "base/clock.h"
 #include "base/executor.h"
+#include "sharding/slot.h"
 #include "storage/engine.h"
 
 namespace flotilla::node {
@@ -45,6 +47,7 @@ struct ReclaimResult {
   Kind kind = Kind::kWithinLimit;
   Duration measuring{0};                   // what the first measurement took
   std::optional<storage::SpaceUse> use{};  // the last measurement, unless all have failed
+  std::vector<sharding::Slot> slots{};     // of its live keys
 };
 
 class SpaceReclaimer {
@@ -73,6 +76,7 @@ class SpaceReclaimer {
     std::optional<storage::SpaceUse> before{};
     std::optional<storage::SpaceUse> after{};
     std::optional<std::string> from{};  // of the next part; nullopt after the last
+    std::vector<sharding::Slot> slots{};
     bool has_rewritten = false;
     std::optional<ReclaimResult::Kind> end{};
     Duration measuring{0};

@@ -8,6 +8,7 @@
 #include "sharding/planner/placement.h"
 #include "sharding/planner/plan_limits.h"
 #include "sharding/planner/planner_phases.h"
+#include "sharding/planner/shard_split.h"
 
 namespace flotilla::sharding {
 
@@ -80,11 +81,13 @@ std::vector<BlockedWork> ShortfallsOf(const Placement& placement) {
 Plan MakePlan(const ClusterView& view, const PlannerOptions& options) {
   Placement placement(view, options.dead_after);
   PlanLimits limits(view, options);
+  PlannerOptions grown = options;
+  grown.split_bytes = SplitSizeFor(view, options);
   Plan plan;
   std::set<ShardId> changed;
   bool changes_again = false;
   for (;;) {
-    const Proposal next = MostUrgent(placement, options);
+    const Proposal next = MostUrgent(placement, grown);
     if (next.steps.empty()) break;
     if (!limits.Admit(next.steps)) {
       plan.complete = false;

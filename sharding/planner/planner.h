@@ -51,6 +51,8 @@ struct PlannerOptions {
   // A shard above either is split; 0: never. There is no way back, so no gap between two
   // thresholds is needed; both are far above what a half that was just split off holds.
   uint64_t split_bytes = uint64_t{4} << 30;
+  // That size grows up to this one with the replicas on a node (SplitSizeFor).
+  uint64_t max_split_bytes = 0;
   uint64_t split_load = 20'000;
   // Shards are split until there are this many for each node, so that every node leads some.
   uint64_t min_shards_per_node = 0;

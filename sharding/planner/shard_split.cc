@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <set>
 #include <tuple>
 #include <vector>
 
@@ -81,6 +82,21 @@ bool HasAllShards(const Placement& placement, const PlannerOptions& options) {
 
 }  // namespace
 
+uint64_t SplitSizeFor(const ClusterView& view, const PlannerOptions& options) {
+  uint64_t replicas = 0;
+  std::set<NodeId> nodes;
+  for (const ShardView& shard : view.shards) {
+    if (shard.wanted.has_value()) continue;
+    replicas += shard.replicas.size();
+    for (const ReplicaView& replica : shard.replicas) nodes.insert(replica.node);
+  }
+  uint64_t size = options.split_bytes;
+  for (replicas /= std::max<size_t>(nodes.size(), 1); replicas >= 32; replicas /= 2) {
+    size = size > options.max_split_bytes / 4 ? std::max(size, options.max_split_bytes) : 4 * size;
+  }
+  return size;
+}
+
 std::optional<Slot> SplitPoint(const ShardView& shard, SplitBy by) {
   const uint32_t first = shard.slot_range.first.value;
   const uint32_t last = shard.slot_range.last.value;
@@ -91,7 +107,13 @@ std::optional<Slot> SplitPoint(const ShardView& shard, SplitBy by) {
   };
   uint64_t total = 0;
   for (const SlotSample& sample : shard.samples) total += amount(sample);
-  if (total == 0) return Slot{static_cast<uint16_t>(middle)};
+  uint64_t below_middle = 0;
+  for (const SlotSample& sample : shard.samples)
+    below_middle += sample.slot.value < middle ? amount(sample) : 0;
+  // Hashing spreads most data more evenly than a few samples can show.
+  const bool seems_even =
+      by == SplitBy::kBytes && 6 * std::min(below_middle, total - below_middle) >= total;
+  if (total == 0 || seems_even) return Slot{static_cast<uint16_t>(middle)};
 
   std::optional<Cut> best;
   uint64_t left = 0;
@@ -154,7 +176,7 @@ StepGroup NextSplitForNodes(const Placement& placement, const PlannerOptions& op
   for (const PlacedShard& shard : placement.shards()) {
     if (2 * width(shard) <= widest + 1) continue;
     if (!MayBeSplit(placement, shard, options.max_splits_per_node)) continue;
-    if (const auto at = SplitPoint(*shard.view, SplitBy::kBytes))
+    if (const auto at = SplitPoint({.slot_range = shard.view->slot_range}, SplitBy::kBytes))
       return {SplitShard{shard.id, *at}};
   }
   return {};

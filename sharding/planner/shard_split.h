@@ -5,8 +5,13 @@
 #include <optional>
 
 #include "sharding/planner/cluster_view.h"
+#include "sharding/planner/planner.h"
 
 namespace flotilla::sharding {
+
+// The size above which shards are split. Every shard costs time, so from 32 replicas on the average
+// node, each doubling of their number quadruples that size.
+uint64_t SplitSizeFor(const ClusterView& view, const PlannerOptions& options);
 
 // What the two sides of a split should have equally much of.
 enum class SplitBy : uint8_t { kBytes, kLoad };

@@ -48,8 +48,10 @@ absl::StatusOr<SpaceUse> LevelDBEngine::MeasureSpace() const {
   for (const uint64_t table : tables) use.bytes += contents.tables.at(table).bytes;
   GarbageSampler sampler(*open, opener_.world.files, dir_, contents);
   FLOTILLA_ASSIGN_OR_RETURN(use.garbage_bytes, sampler.Estimate(tables, kFewGarbageSamples));
-  if (use.garbage_bytes < use.bytes / 10) return use;
-  FLOTILLA_ASSIGN_OR_RETURN(use.garbage_bytes, sampler.Estimate(tables, kGarbageSamples));
+  if (use.garbage_bytes >= use.bytes / 10) {
+    FLOTILLA_ASSIGN_OR_RETURN(use.garbage_bytes, sampler.Estimate(tables, kGarbageSamples));
+  }
+  use.live_keys = sampler.TakeLiveKeys();
   return use;
 }
 

@@ -62,6 +62,7 @@ uint64_t TakeRowKey(Decoder& in, std::string& key) {
 // Each sample is drawn from a stretch of its own, which errs less than independent draws.
 absl::StatusOr<uint64_t> GarbageSampler::Estimate(const std::vector<uint64_t>& tables,
                                                   uint64_t samples) {
+  live_keys_.clear();
   uint64_t total = 0;
   for (const uint64_t table : tables) total += contents_.tables.at(table).bytes;
   const uint64_t stretch = total / samples;
@@ -82,6 +83,7 @@ absl::StatusOr<uint64_t> GarbageSampler::Estimate(const std::vector<uint64_t>& t
       FLOTILLA_ASSIGN_OR_RETURN(is_garbage, IsGarbage(*table, row));
     }
     if (is_garbage) garbage += stretch;
+    if (!is_garbage) live_keys_.push_back(row.key);
   }
   return garbage;
 }

@@ -33,6 +33,8 @@ class GarbageSampler {
 
   // Returns the bytes of garbage in the tables with these numbers.
   absl::StatusOr<uint64_t> Estimate(const std::vector<uint64_t>& tables, uint64_t samples);
+  // The samples of the last estimate that were no garbage.
+  std::vector<std::string> TakeLiveKeys() { return std::move(live_keys_); }
 
  private:
   struct Block {
@@ -60,6 +62,7 @@ class GarbageSampler {
   const std::string& dir_;
   const ManifestContents& contents_;
   Random random_;
+  std::vector<std::string> live_keys_;
   std::map<uint64_t, std::vector<Block>> blocks_;  // by table
 };
 

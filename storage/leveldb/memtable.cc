@@ -79,6 +79,7 @@ class Memtable::Iterator final : public leveldb::Iterator {
   }
 
   void StandOn(const Row* row, const Version* version) {
+    __builtin_prefetch(row->next.load(std::memory_order_relaxed));
     row_ = row;
     version_ = version;
     key_.assign(row->key());

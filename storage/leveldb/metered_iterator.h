@@ -45,7 +45,11 @@ class MeteredIterator final : public leveldb::Iterator {
     if (IsRefused()) return;
     (*rows_.*step)(arguments...);
     is_valid_ = rows_->Valid();
-    if (bytes_left_ != nullptr) MemoryOnly::TakeSteps(1, is_valid_ ? value().size() : 0);
+    if (bytes_left_ != nullptr) {
+      // A small value adds little to its step.
+      const size_t bytes = is_valid_ ? value().size() : 0;
+      MemoryOnly::TakeSteps(1, bytes > 512 ? bytes : 0);
+    }
     if (run_ != nullptr && is_valid_ && run_->Step() && key().size() > kKeyTrailerBytes) {
       run_->Note({key().data(), key().size() - kKeyTrailerBytes}, value().size());
     }

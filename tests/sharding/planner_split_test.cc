@@ -3,7 +3,9 @@
 #include <string>
 
 #include "base/random.h"
+#include "sharding/cluster_settings.h"
 #include "sharding/planner/planner.h"
+#include "sharding/planner/shard_split.h"
 #include "tests/sharding/cluster_model.h"
 #include <gtest/gtest.h>
 
@@ -77,6 +79,35 @@ TEST(PlannerSplit, StopsCuttingForLoadAtACeilingByTheNumberOfNodes) {
   cluster.shard(1).bytes = options.split_bytes / 2 * 3;
   cluster.Settle(options);
   EXPECT_EQ(cluster.view().shards.size(), 16u) << "a size still splits";
+}
+
+TEST(PlannerSplit, ANodeThatGrowsToATerabyteHoldsAtMost256Replicas) {
+  for (const uint64_t nodes : {3, 5}) {
+    ClusterModel cluster = Even(nodes, 16);
+    const ClusterSettings defaults = SettingsOfNewCluster(16, nodes);
+    PlannerOptions options;
+    options.split_bytes = defaults.split_bytes;
+    options.max_split_bytes = defaults.max_split_bytes;
+    for (const uint64_t gigabytes : {5, 10, 50, 100, 300, 1000}) {
+      for (ShardView& shard : cluster.view().shards) {
+        const uint64_t slots = shard.slot_range.last.value - shard.slot_range.first.value + 1;
+        shard.bytes = gigabytes * 1'000'000'000 * nodes / 3 / kSlotCount * slots;
+      }
+      cluster.Settle(options);
+    }
+    for (uint64_t node = 1; node <= nodes; ++node) EXPECT_LE(cluster.ReplicasOn(node), 256U);
+    for (const ShardView& shard : cluster.view().shards)
+      EXPECT_LE(shard.bytes, defaults.max_split_bytes);
+  }
+}
+
+TEST(PlannerSplit, AGivenSplitSizeStaysFixed) {
+  const ClusterSettings defaults = SettingsOfNewCluster(16, 3);
+  EXPECT_EQ(*DecodeClusterSettings(EncodeClusterSettings(defaults)), defaults);
+  const ClusterSettings given = SettingsChange{.split_bytes = 1 << 30}.AppliedTo(defaults);
+  EXPECT_EQ(SplitSizeFor(Even(3, 128).view(), {.split_bytes = given.split_bytes,
+                                               .max_split_bytes = given.max_split_bytes}),
+            1U << 30);
 }
 
 TEST(PlannerSplit, CutsWhatIsTooHot) {

@@ -25,10 +25,14 @@ struct ClusterSettings {
   std::optional<uint64_t> min_shards_per_node{};
   // Load splits no shard once there are this many for each node. 0: no such limit.
   std::optional<uint64_t> max_shards_per_node{};
+  // The split size grows up to this as nodes get more replicas. Setting `split_bytes` alone resets
+  // it to 0, which keeps the split size fixed.
+  std::optional<uint64_t> max_split_bytes{};
 
   bool empty() const {
     return !replicas && !leader_zone && !max_key_bytes && !max_value_bytes && !max_command_bytes &&
-           !split_bytes && !split_load && !min_shards_per_node && !max_shards_per_node;
+           !split_bytes && !split_load && !min_shards_per_node && !max_shards_per_node &&
+           !max_split_bytes;
   }
 };
 

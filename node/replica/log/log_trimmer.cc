@@ -251,7 +251,7 @@ void LogTrimmer::MaybeReclaimSpace() {
       shared_.Alive([this, version = size_.SweptVersion()](const ReclaimResult& result) {
         space_.EndPass(shared_.Now(), result);
         if (!shared_.phase.is_running()) return;
-        if (result.use.has_value()) size_.OnMeasured(version, *result.use);
+        if (result.use.has_value()) size_.OnMeasured(version, *result.use, result.slots);
         // The engine may have failed, which only a write or a flush reports.
         if (result.kind == ReclaimResult::Kind::kInVain) RequestFlush();
         // Operators and the balancer see the space come back without another write.

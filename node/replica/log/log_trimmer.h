@@ -25,6 +25,10 @@ class LogTrimmer {
   // The size that the shard's leader reports; 0 while it is unknown.
   uint64_t ShardBytes() const { return size_.Bytes(context_.node.settings.split_bytes); }
 
+  std::vector<sharding::Slot> SizeSample() const {
+    return size_.Sample(context_.node.settings.split_bytes);
+  }
+
   // Returns whether the engine has this entry durably, and asks for a flush otherwise.
   bool EnsureFlushed(LogIndex upto);
   // Frees as much of the log as possible. The node calls it for groups that pin old segments.
