@@ -77,7 +77,11 @@ class Client::Impl {
       : options_(options),
         login_(std::move(login)),
         endpoints_(std::move(endpoints)),
-        loop_(clock_, [this] { (void)Turn(); }),
+        loop_(
+            clock_, [this] { (void)Turn(); },
+            [this] {
+              return pending_bytes_.load(std::memory_order_relaxed) < 2 * kCallOverheadBytes;
+            }),
         channel_(loop_, clock_, login_),
         watch_channel_(loop_, clock_, login_),
         core_(std::make_unique<client::ClientCore>(

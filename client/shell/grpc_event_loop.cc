@@ -15,6 +15,7 @@ namespace {
 constexpr Duration kLongestWait = std::chrono::seconds(10);
 // After this many events the loop serves calls and timers again.
 constexpr int kEventsPerTurn = 64;
+constexpr int kSkippedPollsMax = 4;
 // How long Stop waits for cancelled operations.
 constexpr Duration kDrainTime = std::chrono::milliseconds(200);
 
@@ -25,8 +26,9 @@ gpr_timespec After(Duration wait) {
 
 }  // namespace
 
-GrpcEventLoop::GrpcEventLoop(const Clock& clock, Task turn)
-    : clock_(clock), turn_(std::move(turn)) {}
+GrpcEventLoop::GrpcEventLoop(const Clock& clock, Task turn,
+                             absl::AnyInvocable<bool()> is_nearly_idle)
+    : clock_(clock), turn_(std::move(turn)), is_nearly_idle_(std::move(is_nearly_idle)) {}
 
 GrpcEventLoop::~GrpcEventLoop() { FLOTILLA_CHECK(!thread_.joinable()); }
 
@@ -136,10 +138,14 @@ gpr_timespec GrpcEventLoop::NextDeadline() const {
 }
 
 void GrpcEventLoop::Poll() {
+  // Each look at an empty queue is a system call, which pays only if there are calls to batch.
+  const bool gathers = is_nearly_idle_ == nullptr || !is_nearly_idle_();
+  if (!gathers && wanted_.load() && ++skipped_polls_ < kSkippedPollsMax) return;
+  skipped_polls_ = 0;
   sleeping_.store(true);
   const bool busy = wanted_.load();
   gpr_timespec deadline = busy ? gpr_time_0(GPR_CLOCK_MONOTONIC) : NextDeadline();
-  for (int events = 0; events < kEventsPerTurn; ++events) {
+  for (int events = 0; events < (gathers ? kEventsPerTurn : 1); ++events) {
     void* tag = nullptr;
     bool ok = false;
     const auto next = queue_->AsyncNext(&tag, &ok, deadline);

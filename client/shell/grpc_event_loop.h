@@ -31,8 +31,9 @@ class CompletionEvent {
 class GrpcEventLoop final : public Executor {
  public:
   // `turn` runs on the loop's thread, once after every Wake and before it sleeps. The clock
-  // outlives the loop. The thread begins with Start.
-  GrpcEventLoop(const Clock& clock, Task turn);
+  // outlives the loop. The thread begins with Start. `is_nearly_idle` says that at most one call is
+  // pending.
+  GrpcEventLoop(const Clock& clock, Task turn, absl::AnyInvocable<bool()> is_nearly_idle = nullptr);
   // Precondition: Stop was called, or Start was not.
   ~GrpcEventLoop() override;
 
@@ -71,6 +72,8 @@ class GrpcEventLoop final : public Executor {
 
   const Clock& clock_;
   Task turn_;
+  absl::AnyInvocable<bool()> is_nearly_idle_;
+  int skipped_polls_ = 0;
   std::unique_ptr<grpc::CompletionQueue> queue_ = std::make_unique<grpc::CompletionQueue>();
   std::thread thread_;
   bool stopping_ = false;  // on the thread

@@ -32,6 +32,8 @@ constexpr Duration kResolvePollMax = std::chrono::milliseconds(32);
 // series of failed handshakes is worth a probe.
 constexpr int kFailuresBeforeProbe = 4;
 constexpr Duration kProbePoll = std::chrono::milliseconds(2);
+// While no reply is due, a read can only find that the stream has ended.
+constexpr Duration kIdleReadDelay = std::chrono::milliseconds(20);
 // So many replies stay in the processor's cache from their decoding to their callbacks.
 constexpr int kRepliesAtOnce = 256;
 
@@ -77,6 +79,12 @@ class Stream : public std::enable_shared_from_this<Stream> {
     auto* request = google::protobuf::Arena::CreateMessage<v1::PipelineRequest>(&request_arena_);
     EncodeBatch(batch, *request);
     call_->Write(*request, write_.Arm(shared_from_this()));
+    unanswered_ += std::ssize(batch);
+    // This may run within OnRead, which still uses the last response.
+    if (is_read_due_) {
+      loop_.Cancel(timer_);
+      timer_ = loop_.PostAt(MonoTime(), [this] { Read(); });
+    }
   }
 
   void RequestShardMap(Duration timeout) {
@@ -118,6 +126,8 @@ class Stream : public std::enable_shared_from_this<Stream> {
   }
 
   void Read() {
+    loop_.Cancel(std::exchange(timer_, 0));
+    is_read_due_ = false;
     response_arena_.Reset();
     response_ = google::protobuf::Arena::CreateMessage<v1::PipelineResponse>(&response_arena_);
     call_->Read(response_, read_.Arm(shared_from_this()));
@@ -132,10 +142,10 @@ class Stream : public std::enable_shared_from_this<Stream> {
     }
     // gRPC sends a window update when a read begins, in a packet of its own unless a write has
     // carried it before. So the callers of these replies get the chance to write first.
-    timer_ = loop_.PostAt(clock_.Now(), [this] {
-      timer_ = 0;
-      Read();
-    });
+    unanswered_ -= response_->results_size();
+    is_read_due_ = true;
+    timer_ = loop_.PostAt(clock_.Now() + (unanswered_ == 0 ? kIdleReadDelay : Duration(0)),
+                          [this] { Read(); });
     const bool reconnects = DropRefusalsIfRenewed();
     const int count = response_->results_size();
     for (int first = 0; first < count && events_ != nullptr; first += kRepliesAtOnce) {
@@ -243,6 +253,8 @@ class Stream : public std::enable_shared_from_this<Stream> {
   std::unique_ptr<HandshakeProbe> probe_;
   bool gave_up_ = false;
   bool broken_ = false;
+  int64_t unanswered_ = 0;
+  bool is_read_due_ = false;  // `timer_` will begin it
   StreamEvent<Stream> start_{&Stream::OnStarted};
   StreamEvent<Stream> read_{&Stream::OnRead};
   StreamEvent<Stream> write_{&Stream::OnWritten};
