@@ -6,6 +6,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -30,6 +31,8 @@ struct ReadRequest {
   ReadOperation operation;
   // The replica sets this for a stale read, which may see half a transaction. It is not encoded.
   bool ignores_locks = false;
+  // If there are any, these valid pages are read in place of `operation`. They are not encoded.
+  std::vector<std::shared_ptr<const ScanPage>> pages{};
 };
 
 // GetLease, GetTxn and OpenSnapshot also have a result in kv/typed_results.h.
@@ -52,11 +55,16 @@ struct ReadResult {
   uint64_t lease_ttl_ms = 0;  // GetLease; 0: there is no such lease
   // ReadChanges: one page. A vector keeps the results of other reads small.
   std::vector<ChangePage> change_pages{};
-  // OpenSnapshot: the slots of each shard that has pinned the view, ascending.
+  // OpenSnapshot: the slots of each shard that has pinned the view, ascending. A merged page:
+  // the slots that it covers.
   std::vector<sharding::SlotRange> view_slot_ranges{};
   // The read has met a lock at `resume_key`, and has no answer. The replica keeps such a read
   // waiting, so this is not encoded.
   LockHolder locked_by = kNoLockHolder;
+  // The results of ReadRequest::pages, or of the first ones if those are large. Not encoded.
+  std::vector<ReadResult> pages{};
+
+  size_t ByteSize() const;
 
   friend bool operator==(const ReadResult&, const ReadResult&) = default;
 };

@@ -6,6 +6,8 @@ flotilla_library(node
     cluster_join.cc
     cluster_upgrade.cc
     disk_monitor.cc
+    merged_page.cc
+    merged_scans.cc
     node_impl.cc
     node_peers.cc
     peer_table.cc
@@ -93,6 +95,7 @@ flotilla_library(node
     txn/finisher.cc
     txn/hold_keeper.cc
     txn/lock_ages.cc
+    txn/shared_commits.cc
     txn/txn_lock_waiters.cc
     txn/snapshot_read_opener.cc
     txn/transactions.cc
@@ -102,6 +105,8 @@ flotilla_library(node
     cluster_join.h
     cluster_upgrade.h
     disk_monitor.h
+    merged_page.h
+    merged_scans.h
     node.h
     node_impl.h
     peer_table.h
@@ -215,6 +220,7 @@ flotilla_library(node
     txn/footprint.h
     txn/hold_keeper.h
     txn/lock_ages.h
+    txn/shared_commits.h
     txn/txn_lock_waiters.h
     txn/snapshot_read_opener.h
     txn/step_times.h

@@ -82,7 +82,8 @@ void RequestRouter::Read(ReadRequest request, ReadDone done) {
     return;
   }
   const RetryState retry = RetryStateOf(request.target);
-  Try(PendingRead{std::move(request), std::move(done), *std::move(permit), retry});
+  PendingRead read{std::move(request), std::move(done), *std::move(permit), retry};
+  scans_.Takes(read.request) ? scans_.Add(std::move(read)) : Try(std::move(read));
 }
 
 std::optional<Error> RequestRouter::Admit(const Target& target) const {

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "node/cluster_join.h"
+#include "node/merged_scans.h"
 #include "node/requests/divided_get.h"
 #include "node/requests/request_budget.h"
 #include "node/shard_locator.h"
@@ -57,6 +58,7 @@ class RequestRouter {
   const ShardLocator& locator_;
   const ClusterJoin& join_;
   RequestBudget& budget_;
+  MergedScans scans_{context_, locator_, [this](PendingRead read) { Try(std::move(read)); }};
 };
 
 }  // namespace flotilla::node

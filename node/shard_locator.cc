@@ -172,6 +172,26 @@ const sharding::SlotRange* ShardLocator::SlotRangeWith(sharding::Slot slot) cons
   return known == nullptr ? nullptr : &known->claim.descriptor.slot_range;
 }
 
+std::vector<Replica*> ShardLocator::ReadableReplicas(
+    absl::FunctionRef<bool(const sharding::SlotRange&)> is_wanted) const {
+  std::vector<Replica*> found;
+  const auto slots_of = [](const Replica* replica) { return replica->descriptor().slot_range; };
+  for (const auto& [shard, replica] : replicas_.running()) {
+    if (shard != kv::kMetadataShard && is_wanted(slots_of(replica.get())) && replica->HasLeader() &&
+        !replica->requests().reads().IsBehind() && !Bypasses(*replica))
+      found.push_back(replica.get());
+  }
+  std::ranges::stable_sort(found, {},
+                           [&](const Replica* replica) { return slots_of(replica).first; });
+  // A replica that has yet to apply a split overlaps the child.
+  std::vector<Replica*> disjoint;
+  for (Replica* const replica : found) {
+    if (disjoint.empty() || slots_of(disjoint.back()).last < slots_of(replica).first)
+      disjoint.push_back(replica);
+  }
+  return disjoint;
+}
+
 Replica* ShardLocator::ReplicaFor(const Target& target, std::string_view key) const {
   if (!target.shard.is_none()) return IfUsable(replicas_.Find(target.shard));
   if (!key.empty()) return IfUsable(replicas_.Owning(sharding::SlotOf(key)));

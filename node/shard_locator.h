@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "node/peer_table.h"
 #include "node/placement/metadata_reporter.h"
 #include "node/replica_table.h"
@@ -39,6 +40,9 @@ class ShardLocator {
   bool Bypasses(const Replica& replica) const;
   // Returns the request's replica on this node, or null.
   Replica* ReplicaFor(const Target& target, std::string_view key) const;
+  // Returns local replicas with disjoint slots that can serve a linearizable read without delay.
+  std::vector<Replica*> ReadableReplicas(
+      absl::FunctionRef<bool(const sharding::SlotRange&)> is_wanted) const;
   // Returns another node that may serve the request, or none.
   NodeId NextToAsk(const Target& target, std::string_view key, const RetryState& retry) const;
   // Returns the other nodes that have a replica of the request's shard.

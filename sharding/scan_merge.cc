@@ -11,8 +11,7 @@ namespace {
 
 bool IsOf(const std::vector<SlotRange>& slot_ranges, const std::string& key) {
   const Slot slot = SlotOf(key);
-  return std::any_of(slot_ranges.begin(), slot_ranges.end(),
-                     [&](const SlotRange& slot_range) { return slot_range.Contains(slot); });
+  return AnyContains(slot_ranges, {slot, slot});
 }
 
 }  // namespace
@@ -39,7 +38,8 @@ void ScanMerge::Take(const SlotRange& slots, const ScanBounds& asked, ShardPage 
   if (!slot_range.has_value()) return;
   Taken taken;
   taken.reach = page.resume_key.value_or(asked.reverse ? asked.from : asked.to);
-  taken.slot_ranges = cover_.Add(*slot_range);
+  taken.slot_ranges =
+      page.merged_slots.empty() ? cover_.Add(*slot_range) : cover_.Add(page.merged_slots);
   taken.page = std::move(page);
   if (EndsBefore(taken.reach)) {
     ends_early_ = true;

@@ -61,6 +61,8 @@ class ScanMerge {
     uint64_t count = 0;         // instead of rows
     // Where it goes on, as kv::ReadResult says it; none: it came to the end of the range.
     std::optional<std::string> resume_key;
+    // Set if a node has merged the pages of several shards. `slot_range` then has all slots.
+    std::vector<SlotRange> merged_slots{};
   };
   struct Page {
     std::vector<ScanRow> rows;

@@ -15,9 +15,9 @@ SlotRange Between(uint32_t first, uint32_t end) {
 
 uint32_t EndOf(const SlotRange& slot_range) { return slot_range.last.value + 1U; }
 
-// The pieces of `slot_range` that none of `holes` has, which are ascending and disjoint.
-std::vector<SlotRange> Without(const SlotRange& slot_range, std::span<const SlotRange> holes) {
-  std::vector<SlotRange> left;
+// Appends the pieces of `slot_range` that none of `holes` has, which are ascending and disjoint.
+std::vector<SlotRange> Without(const SlotRange& slot_range, std::span<const SlotRange> holes,
+                               std::vector<SlotRange> left = {}) {
   uint32_t next = slot_range.first.value;
   for (const SlotRange& hole : holes) {
     const std::optional<SlotRange> gone = Overlap(slot_range, hole);
@@ -45,26 +45,48 @@ void RemoveSlots(std::vector<SlotRange>& slots, const SlotRange& removed) {
   }
 }
 
+void JoinAdjacent(std::vector<SlotRange>& slots) {
+  size_t kept = 0;
+  for (const SlotRange& next : slots) {
+    if (kept > 0 && EndOf(slots[kept - 1]) == next.first.value) {
+      slots[kept - 1].last = next.last;
+    } else {
+      slots[kept++] = next;
+    }
+  }
+  slots.resize(kept);
+}
+
+bool AnyContains(std::span<const SlotRange> slots, const SlotRange& part) {
+  const auto found = std::ranges::lower_bound(slots, part.last, {}, &SlotRange::last);
+  return found != slots.end() && found->first <= part.first;
+}
+
+std::vector<SlotRange> SlotCover::Add(std::span<const SlotRange> slot_ranges) {
+  std::vector<SlotRange> fresh;
+  fresh.reserve(slot_ranges.size());
+  auto next = covered_.begin();
+  for (const SlotRange& slot_range : slot_ranges) {
+    // A scan has a slot range for each of thousands of shards, so only the overlapping ones are
+    // visited.
+    next = std::ranges::lower_bound(next, covered_.end(), slot_range.first, {}, &SlotRange::last);
+    const auto end = std::ranges::find_if(next, covered_.end(), [&](const SlotRange& other) {
+      return slot_range.last < other.first;
+    });
+    fresh = Without(slot_range, {next, end}, std::move(fresh));
+  }
+  const auto added = covered_.insert(covered_.end(), fresh.begin(), fresh.end());
+  std::inplace_merge(covered_.begin(), added, covered_.end(), ByFirst);
+  JoinAdjacent(covered_);
+  return fresh;
+}
+
 SlotCover SlotCover::WithoutKeys(std::string_view from, std::string_view to) {
   SlotCover cover;
   const std::optional<Slot> only = SlotOfRange(from, to);
   if (only.has_value())
     cover.covered_ = Without(SlotRange{}, std::vector<SlotRange>{{*only, *only}});
   return cover;
-}
-
-std::vector<SlotRange> SlotCover::Add(const SlotRange& slot_range) {
-  // A scan adds a slot range for each of thousands of shards, so only the overlapping ones are
-  // visited.
-  const auto begin = std::ranges::partition_point(
-      covered_, [&](const SlotRange& other) { return other.last < slot_range.first; });
-  const auto end = std::ranges::partition_point(
-      covered_, [&](const SlotRange& other) { return other.first <= slot_range.last; });
-  std::vector<SlotRange> fresh = Without(slot_range, std::span<const SlotRange>(begin, end));
-  const auto overlapping = end - begin;
-  const auto added = covered_.insert(end, fresh.begin(), fresh.end());
-  std::sort(added - overlapping, added + std::ssize(fresh), ByFirst);
-  return fresh;
 }
 
 std::vector<SlotRange> SlotCover::Missing() const { return Without(SlotRange{}, covered_); }

@@ -18,6 +18,10 @@ std::optional<SlotRange> Overlap(const SlotRange& a, const SlotRange& b);
 // Takes the slots of `removed` out of each range.
 void RemoveSlots(std::vector<SlotRange>& slots, const SlotRange& removed);
 
+// These take ascending and disjoint ranges.
+void JoinAdjacent(std::vector<SlotRange>& slots);
+bool AnyContains(std::span<const SlotRange> slots, const SlotRange& part);
+
 class SlotCover {
  public:
   SlotCover() = default;
@@ -25,7 +29,8 @@ class SlotCover {
   static SlotCover WithoutKeys(std::string_view from, std::string_view to);
 
   // Covers the slot range. Returns the pieces of it that were not covered before, ascending.
-  std::vector<SlotRange> Add(const SlotRange& slot_range);
+  std::vector<SlotRange> Add(const SlotRange& slot_range) { return Add(std::span(&slot_range, 1)); }
+  std::vector<SlotRange> Add(std::span<const SlotRange> slot_ranges);  // ascending and disjoint
   // What is not covered, ascending, in as few slot ranges as it takes.
   std::vector<SlotRange> Missing() const;
 

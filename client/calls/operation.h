@@ -41,6 +41,7 @@ struct Scan {
   // page token.
   std::optional<sharding::SlotRange> slots;
   uint64_t page_bytes = 0;
+  std::vector<sharding::SlotRange> merge_slots;  // as in the ScanRequest message
   // A node merges the pages of a snapshot, so such a scan has no parts.
   bool snapshot = false;
   bool keeps_snapshot = false;
@@ -125,6 +126,7 @@ struct ShardPage {
   // The slots that the shard owned when it read the page; nullopt if the reply omits them.
   std::optional<sharding::SlotRange> slot_range;
   std::chrono::milliseconds lag{0};
+  std::vector<sharding::SlotRange> merged_slots;  // in their place, if the node has merged shards
 };
 // What one shard answers to its part of a delete-range.
 struct ShardDeletion {

@@ -23,9 +23,9 @@ bool NeedsFanOut(const Operation& operation) {
   });
 }
 
-StatusOr<std::unique_ptr<FanOut>> NewFanOut(Operation operation) {
+StatusOr<std::unique_ptr<FanOut>> NewFanOut(Operation operation, ScanRoute route) {
   if (auto* get = std::get_if<BatchGet>(&operation)) return FanOutGet::Of(std::move(*get));
-  if (auto* scan = std::get_if<Scan>(&operation)) return FanOutScan::Of(std::move(*scan));
+  if (auto* scan = std::get_if<Scan>(&operation)) return FanOutScan::Of(std::move(*scan), route);
   return FanOutDelete::Of(std::move(std::get<DeleteRange>(operation)));
 }
 

@@ -37,11 +37,19 @@ class FanOut {
   virtual Status Failure(Status of_part) const { return of_part; }
 };
 
+// Whom a scan asks first. It then asks the shards that are still missing.
+enum class ScanRoute : uint8_t {
+  kShards,
+  kLeaders,  // each node for all the shards that it leads
+  kOneNode,  // fewer messages, but one core does all the work; kLeaders in a larger cluster
+};
+
 // Whether the operation has to be asked of several shards, or may have to.
 bool NeedsFanOut(const Operation& operation);
 // Requires NeedsFanOut(operation). Returns kInvalidArgument for errors that the client can detect
 // itself.
-StatusOr<std::unique_ptr<FanOut>> NewFanOut(Operation operation);
+StatusOr<std::unique_ptr<FanOut>> NewFanOut(Operation operation,
+                                            ScanRoute route = ScanRoute::kShards);
 
 // Returns the slot ranges of the known shards in ascending order.
 std::vector<sharding::SlotRange> SlotRangesOf(const RouteTable& routes);

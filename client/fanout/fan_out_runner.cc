@@ -9,7 +9,10 @@
 namespace flotilla::client {
 
 void FanOutRunner::Begin(Call call) {
-  StatusOr<std::unique_ptr<FanOut>> fan_out = NewFanOut(std::move(call.operation));
+  ScanRoute route = running_.empty() ? ScanRoute::kOneNode : ScanRoute::kLeaders;
+  // Each part of a stale read goes to its nearest replica.
+  if (call.level != ReadLevel::kLinearizable) route = ScanRoute::kShards;
+  StatusOr<std::unique_ptr<FanOut>> fan_out = NewFanOut(std::move(call.operation), route);
   if (!fan_out.ok()) return host_.EndFanOut(std::move(call), std::move(fan_out).status());
   running_.push_back(
       {.call = std::move(call), .fan_out = *std::move(fan_out), .failure = Status()});

@@ -143,6 +143,11 @@ class OperationWriter {
     request.set_page_token(scan.page_token);
     request.set_page_bytes(scan.page_bytes);
     request.set_keep_snapshot(scan.keeps_snapshot);
+    for (const sharding::SlotRange& slots : scan.merge_slots) {
+      v1::SlotRange& added = *request.add_merge_slots();
+      added.set_first_slot(slots.first.value);
+      added.set_last_slot(slots.last.value);
+    }
     if (scan.slots.has_value()) {
       request.mutable_slots()->set_first_slot(scan.slots->first.value);
       request.mutable_slots()->set_last_slot(scan.slots->last.value);

@@ -140,6 +140,20 @@ class Reader {
     return (*this)(*scan.call);
   }
 
+  // The pages share one iterator.
+  absl::Status ReadPages(const std::vector<std::shared_ptr<const ScanPage>>& pages) {
+    FLOTILLA_LIMIT(uint64_t, kMaxBytesOfPages, 2 << 20, 1);
+    result_.pages.reserve(pages.size());
+    for (size_t i = 0; i < pages.size() && bytes_ < kMaxBytesOfPages; ++i) {
+      Reader reader(state_, as_of_, keyspace_, locks_, result_.pages.emplace_back());
+      reader.iterator_ = std::move(iterator_);
+      FLOTILLA_RETURN_IF_ERROR(reader(*pages[i]));
+      iterator_ = std::move(reader.iterator_);
+      bytes_ += reader.bytes_;
+    }
+    return absl::OkStatus();
+  }
+
   // Looks for a lock on the keys that the read names. Those of a lease are known only afterwards.
   void CheckLocks(const ReadRequest& read) {
     if (locks_ == nullptr || result_.wrong_shard) return;
@@ -163,8 +177,8 @@ class Reader {
     const sharding::SlotRange& slot_range = as_of_.descriptor.slot_range;
     if (page.slots.has_value() && !slot_range.Contains(page.slots->first)) return WrongShard();
     result_.slot_range = slot_range;
-    const std::unique_ptr<storage::RowIterator> rows = state_.NewIterator();
-    return page.reverse ? ScanDown(page, *rows) : ScanUp(page, *rows);
+    if (iterator_ == nullptr) iterator_ = state_.NewIterator();
+    return page.reverse ? ScanDown(page, *iterator_) : ScanUp(page, *iterator_);
   }
 
   void Locked(LockHolder holder, const std::string& key) {
@@ -271,12 +285,23 @@ class Reader {
   const uint32_t keyspace_;
   const LockTable* const locks_;  // null: there are none, or the read ignores them
   ReadResult& result_;
+  std::unique_ptr<storage::RowIterator> iterator_;
   std::vector<std::string> keys_of_lease_;
   uint64_t bytes_ = 0;    // in the answer
   uint32_t visited_ = 0;  // rows looked at
 };
 
 }  // namespace
+
+size_t ReadResult::ByteSize() const {
+  size_t bytes = 0;
+  for (const std::optional<Row>& row : rows) {
+    if (row.has_value()) bytes += row->key.size() + row->value.size();
+  }
+  for (const ChangePage& page : change_pages) bytes += page.ByteSize();
+  for (const ReadResult& page : pages) bytes += page.ByteSize();
+  return bytes;
+}
 
 absl::StatusOr<ReadResult> ExecuteRead(const storage::StateReader& state, const AppliedState& as_of,
                                        const ReadRequest& read) {
@@ -288,7 +313,8 @@ absl::StatusOr<ReadResult> ExecuteRead(const storage::StateReader& state, const 
   const LockTable locks(as_of);
   const bool meets_locks = as_of.txns.HasLocks() && read.keyspace == 0 && !read.ignores_locks;
   Reader reader(state, as_of, read.keyspace, meets_locks ? &locks : nullptr, result);
-  FLOTILLA_RETURN_IF_ERROR(std::visit(reader, read.operation));
+  FLOTILLA_RETURN_IF_ERROR(read.pages.empty() ? std::visit(reader, read.operation)
+                                              : reader.ReadPages(read.pages));
   reader.CheckLocks(read);
   // Rows that another shard owns by now may be stale.
   FLOTILLA_CHECK(!result.wrong_shard || result.rows.empty());

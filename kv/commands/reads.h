@@ -78,6 +78,9 @@ struct ScanPage {
   std::optional<sharding::SlotRange> slots;
   // With count_only, the count is of the bytes in keys, values and fields.
   bool counts_bytes = false;
+  // The node that has the caller may merge its shards within these (node/merged_scans.h). They are
+  // ascending and disjoint, and are not encoded.
+  std::vector<sharding::SlotRange> merge_slots{};
 
   static constexpr std::string_view kName = "scan";
   static constexpr Tag kTags[] = {{.number = 3, .since = 1}};

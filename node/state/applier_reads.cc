@@ -14,15 +14,6 @@ namespace flotilla::node {
 
 namespace {
 
-size_t BytesOf(const kv::ReadResult& result) {
-  size_t bytes = 0;
-  for (const std::optional<kv::Row>& row : result.rows) {
-    if (row.has_value()) bytes += row->key.size() + row->value.size();
-  }
-  for (const kv::ChangePage& page : result.change_pages) bytes += page.ByteSize();
-  return bytes;
-}
-
 bool IsSmallLookUp(const kv::ReadRequest& read) {
   FLOTILLA_LIMIT(size_t, kFewWords, 64, 1);
   if (const auto* copy = std::get_if<kv::redis::CopyKeys>(&read.operation)) {
@@ -71,7 +62,7 @@ std::optional<kv::ReadResult> ReadFromMemory(storage::Engine& engine, const kv::
     if (changes->is_shared) engine.ScanMemory(bytes_left, execute);
   } else if (IsSmallLookUp(read)) {
     execute(RowsInMemory(engine));
-    if (found.has_value()) bytes_left -= std::min(bytes_left, kLookUpBytes + BytesOf(*found));
+    if (found.has_value()) bytes_left -= std::min(bytes_left, kLookUpBytes + found->ByteSize());
   }
   return found;
 }
@@ -142,7 +133,7 @@ void Applier::ReadNow(Reading& reading) {
       reading.results.push_back(as_of.ok() ? kv::ExecuteRead(**view, *as_of, read)
                                            : as_of.status());
     }
-    if (reading.results.back().ok()) bytes += BytesOf(*reading.results.back());
+    if (reading.results.back().ok()) bytes += reading.results.back()->ByteSize();
   }
 }
 

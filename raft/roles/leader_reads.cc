@@ -28,7 +28,13 @@ void Leader::OnReadIndexRequest(const Member& from, const ReadIndexRequest& requ
   const ForwardedRead read{from, request.context};
   // Asked again while it waits: one answer is enough.
   if (reads_.Contains(read)) return;
-  if (reads_.size() >= state_.options.max_waiting_reads) {
+  // The request proves what a round would: its sender was in this term after the read had begun.
+  const auto has_confirmed = [&](ReplicaId replica) {
+    return replica == state_.self.replica || replica == from.replica;
+  };
+  if (OwnTermIsCommitted() && IsQuorum(state_.configuration(), has_confirmed)) {
+    FinishRead(read, state_.log().commit());
+  } else if (reads_.size() >= state_.options.max_waiting_reads) {
     FinishRead(read, LogIndex());
   } else if (OwnTermIsCommitted()) {
     reads_.Register(read, state_.log().commit());

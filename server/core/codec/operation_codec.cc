@@ -180,6 +180,13 @@ absl::StatusOr<kv::ScanPage> FromProto(v1::ScanRequest& request, Decoding& decod
   }
   if (request.has_slots()) {
     FLOTILLA_ASSIGN_OR_RETURN(page.slots, DecodeSlots(request.slots()));
+    for (const v1::SlotRange& slots : request.merge_slots()) {
+      FLOTILLA_ASSIGN_OR_RETURN(const sharding::SlotRange next, DecodeSlots(slots));
+      if (!page.merge_slots.empty() && next.first <= page.merge_slots.back().last) {
+        return absl::InvalidArgumentError("merge_slots must be ascending and disjoint");
+      }
+      page.merge_slots.push_back(next);
+    }
   }
   if (!request.page_token().empty()) {
     std::string& next = page.reverse ? page.to : page.from;
@@ -200,6 +207,8 @@ void ToProto(Served<kv::ScanPage> scan, v1::PipelineResult* out) {
         sharding::EncodePageToken(scan.range_fingerprint, *result.resume_key));
     response->set_resume_key(*std::move(result.resume_key));
   }
+  for (const sharding::SlotRange& slots : result.view_slot_ranges)
+    EncodeSlotRange(slots, response->add_merged_slots());
   EncodeState(scan.reply, response->mutable_state());
 }
 

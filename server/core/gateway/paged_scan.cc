@@ -93,6 +93,7 @@ sharding::PageLimits PagedScan::LimitsOfPage() const {
 void PagedScan::Send(std::vector<SlotRange> slot_ranges) {
   asked_ = std::move(slot_ranges);
   asked_range_ = merge_->range();
+  const bool is_whole = asked_.front().HasAllSlots();
   const sharding::PageLimits per_shard =
       sharding::ShareOf(LimitsOfPage(), std::max(EstimatedShardCount(), asked_.size()));
   std::vector<v1::PipelineOperation> messages(asked_.size());
@@ -109,6 +110,7 @@ void PagedScan::Send(std::vector<SlotRange> slot_ranges) {
     scan.set_page_size(static_cast<uint32_t>(per_shard.rows));
     scan.set_page_bytes(per_shard.bytes);
     EncodeSlotRange(asked_[id], scan.mutable_slots());
+    if (is_whole) *scan.add_merge_slots() = scan.slots();
   }
   Submit(std::move(messages));
 }
@@ -137,13 +139,17 @@ void PagedScan::OnAnswer(ClientAnswer answer) {
 
 void PagedScan::TakeShardPage(const SlotRange& slots, v1::ScanResponse& answer) {
   sharding::ScanMerge::ShardPage page;
-  FLOTILLA_CHECK(answer.state().has_slots());
-  page.slot_range = SlotRangeOf(answer.state().slots());
+  for (const v1::SlotRange& merged : answer.merged_slots())
+    page.merged_slots.push_back(SlotRangeOf(merged));
+  if (page.merged_slots.empty()) {
+    FLOTILLA_CHECK(answer.state().has_slots());
+    page.slot_range = SlotRangeOf(answer.state().slots());
+    LearnShard(page.slot_range);
+  }
   page.rows.reserve(static_cast<size_t>(answer.rows_size()));
   for (v1::KeyValue& row : *answer.mutable_rows()) page.rows.push_back(RowOf(row));
   page.count = answer.count();
   if (!answer.resume_key().empty()) page.resume_key = std::move(*answer.mutable_resume_key());
-  LearnShard(page.slot_range);
   merge_->Take(slots, asked_range_, std::move(page));
   const uint64_t lag = answers_ == 0 ? 0 : state_->lag_ms();
   // Of the states of several shards, only the largest lag is meaningful for the merged page.

@@ -1,7 +1,7 @@
 // Reads the pages of a Scan, for the gRPC and HTTP ports. A request that names a shard or slots
 // gets that shard's pages. For any other, each page is merged from one page of every shard. The
-// scan learns the shards from their answers, so the first page queries them one by one and later
-// pages query them in parallel.
+// node's own shards answer together. The scan learns the others from their answers, so the first
+// page queries them one by one and later pages query them in parallel.
 #ifndef FLOTILLA_SERVER_CORE_GATEWAY_PAGED_SCAN_H_
 #define FLOTILLA_SERVER_CORE_GATEWAY_PAGED_SCAN_H_
 
