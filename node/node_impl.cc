@@ -209,6 +209,7 @@ void NodeImpl::Turn() {
     if (Replica* replica = replicas_->Find(shard)) replica->Turn();
   }
   pacing_.write_rounds.EndTurn();
+  if (pacing_.read_rounds.is_answered()) outbox_.DropHeldReadRounds();
   pacing_.read_rounds.EndTurn();
   // The replicas have only queued their records and messages. All of them leave together.
   log_->Submit();
@@ -225,13 +226,18 @@ void NodeImpl::Tick() {
   if (log_ended_) return;
   ++state_.ticks;
   state_.replicas = replicas_->running().size();
+  const int64_t period = env_.clock.Now().time_since_epoch() / kIdleInterval;
+  state_.ticks_idle_replicas = std::exchange(idle_period_, period) != period || state_.disk_low ||
+                               state_.phase != NodePhase::kServing;
   // The loop walks a copy, because a tick may remove a replica.
   std::vector<std::shared_ptr<Replica>> replicas;
   replicas.reserve(state_.replicas);
   for (const auto& [shard, replica] : replicas_->running()) replicas.push_back(replica);
   for (const std::shared_ptr<Replica>& replica : replicas) replica->Tick();
   if (state_.phase == NodePhase::kServing) disk_->CheckHealth(replicas);
-  shard_peers_ = NodesInGroupsOf(replicas);
+  const bool may_have_changed = state_.ticks_idle_replicas || state_.replicas <= kManyReplicas ||
+                                !std::ranges::all_of(replicas, &Replica::IsIdle);
+  if (may_have_changed) shard_peers_ = NodesInGroupsOf(replicas);
   // A leader consults only the clocks of its own group.
   for (const NodeId peer : shard_peers_) {
     if (IsConnected(peer)) AskForClock(peer);
@@ -242,9 +248,9 @@ void NodeImpl::Tick() {
   saved_views_->RemoveUnused();
   retired_->Tick();
   metadata_->Tick();
-  AdoptSettings();
+  if (may_have_changed) AdoptSettings();
   replicas_->ReopenFailed();
-  replicas_->KeepMemoryBudgets();
+  if (may_have_changed) replicas_->KeepMemoryBudgets();
   was_ready_ = was_ready_ || Ready();
   if (state_.ticks % kTicksBetweenDiskChecks == 0) disk_->CheckSpace();
   if (state_.ticks % kTicksBetweenLogChecks == 0) {

@@ -205,6 +205,7 @@ class NodeImpl final : public Node, public ClusterJoin::Listener {
   std::vector<NodeId> shard_peers_;
   bool turn_scheduled_ = false;
   TimerId tick_timer_ = 0;
+  int64_t idle_period_ = 0;  // the time of the last tick, in units of kIdleInterval
   // The node has been ready at some time since its start.
   bool was_ready_ = false;
   bool fatal_ = false;

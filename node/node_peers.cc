@@ -111,6 +111,10 @@ void NodeImpl::OnPeerMessage(NodeId from, PeerChannel channel, std::string_view 
 }
 
 void NodeImpl::Deliver(NodeId from, PeerItem item) {
+  // A node speaks for its own replica only.
+  const auto addressee_of = [&](const auto& sent) {
+    return sent.from.node == from ? replicas_->Find(sent.group) : nullptr;
+  };
   if (auto* message = std::get_if<raft::Message>(&item)) {
     replicas_->DeliverRaft(from, std::move(*message));
   } else if (auto* write = std::get_if<ForwardedWrite>(&item)) {
@@ -135,7 +139,6 @@ void NodeImpl::Deliver(NodeId from, PeerItem item) {
   } else if (auto* answer = std::get_if<SnapshotAnswer>(&item)) {
     if (Replica* replica = replicas_->Find(answer->group)) replica->OnSnapshotAnswer(*answer);
   } else if (auto* repair = std::get_if<RepairRequest>(&item)) {
-    // A node speaks for its own replica only.
     Replica* replica = replicas_->Find(repair->group);
     if (replica != nullptr && repair->failed.node == from) {
       replica->membership().OnRepairRequest(*repair);
@@ -145,18 +148,12 @@ void NodeImpl::Deliver(NodeId from, PeerItem item) {
   } else if (auto* answered_membership = std::get_if<MembershipAnswer>(&item)) {
     replicas_->OnMembershipAnswer(*answered_membership);
   } else if (auto* flush = std::get_if<SplitPreparationRequest>(&item)) {
-    Replica* replica = replicas_->Find(flush->group);
-    if (replica != nullptr && flush->from.node == from) {
-      replica->splitter().OnPreparationRequest(*flush);
-    }
+    if (Replica* replica = addressee_of(*flush)) replica->splitter().OnPreparationRequest(*flush);
   } else if (auto* flushed = std::get_if<SplitPreparationAnswer>(&item)) {
-    Replica* replica = replicas_->Find(flushed->group);
-    if (replica != nullptr && flushed->from.node == from) {
+    if (Replica* replica = addressee_of(*flushed))
       replica->splitter().OnPreparationAnswer(*flushed);
-    }
   } else if (auto* digest = std::get_if<DigestReport>(&item)) {
-    Replica* replica = replicas_->Find(digest->group);
-    if (replica != nullptr && digest->from.node == from) replica->scrubber().OnReport(*digest);
+    if (Replica* replica = addressee_of(*digest)) replica->scrubber().OnReport(*digest);
   } else if (auto* verdict = std::get_if<ScrubVerdict>(&item)) {
     if (Replica* replica = replicas_->Find(verdict->group)) {
       replica->scrubber().OnVerdict(from, *verdict);
@@ -168,9 +165,7 @@ void NodeImpl::Deliver(NodeId from, PeerItem item) {
   } else if (auto* disk = std::get_if<DiskReport>(&item)) {
     state_.disk_health.OnReport(from, *disk, env_.clock.Now());
   } else if (auto* limit = std::get_if<WriteLimit>(&item)) {
-    Replica* replica = replicas_->Find(limit->group);
-    if (replica != nullptr && limit->from.node == from)
-      replica->requests().writes().OnWriteLimit(*limit);
+    if (Replica* replica = addressee_of(*limit)) replica->requests().writes().OnWriteLimit(*limit);
   } else if (auto* report = std::get_if<MetadataReport>(&item)) {
     metadata_->OnReport(from, std::move(*report));
   } else if (auto* update = std::get_if<MetadataUpdate>(&item)) {

@@ -49,6 +49,7 @@ void ReplicaTable::Run(ReplicaStart start) {
       "replica_started",
       {{"shard", shard}, {"replica", start.raft.self.replica}, {"applied", start.raft.applied}});
   running_[shard] = Replica::Create(std::move(start), context_);
+  by_shard_[shard] = running_[shard].get();
   context_.retries.Wake();
   if (!std::exchange(log_marked_, true)) {
     // Its record is durable. A mark that fails is made at the next start.
@@ -129,6 +130,7 @@ void ReplicaTable::OnFailed(ShardId shard, ReplicaId replica) {
                        .next_generation = it->second->installer().next_generation(),
                        .why = why,
                        .retry_at = {}};
+  by_shard_.erase(shard);
   running_.erase(it);
   Failed(shard, std::move(failed));
 }
@@ -174,6 +176,7 @@ void ReplicaTable::Remove(ShardId shard, ReplicaId replica) {
   if (running != running_.end() && running->second->self().replica == replica) {
     removed = std::move(running->second);
     generations = {removed->installer().generation(), removed->installer().next_generation()};
+    by_shard_.erase(shard);
     running_.erase(running);
   } else if (failed != failed_.end() && failed->second.replica == replica) {
     if (const auto starting = starting_.find(shard); starting != starting_.end()) {
@@ -210,6 +213,7 @@ void ReplicaTable::RemoveStates(ShardId shard, const std::vector<Generation>& ge
 
 void ReplicaTable::Close(const Error& error) {
   for (const auto& [shard, replica] : running_) replica->FailAll(error);
+  by_shard_.clear();
   running_.clear();
   starting_.clear();
 }
@@ -246,16 +250,23 @@ void ReplicaTable::SaveLogSpace() {
 }
 
 Replica* ReplicaTable::Find(ShardId shard) const {
-  const auto it = running_.find(shard);
-  return it == running_.end() ? nullptr : it->second.get();
+  const auto it = by_shard_.find(shard);
+  return it == by_shard_.end() ? nullptr : it->second;
 }
 
 Replica* ReplicaTable::Owning(sharding::Slot slot) const {
-  for (const auto& [shard, replica] : running_) {
+  const auto owns = [slot](const Replica& replica) {
     // A replica learns its slot range with its first snapshot.
-    const sharding::ShardDescriptor& own = replica->descriptor();
-    if (shard == kv::kMetadataShard || own.shard.is_none()) continue;
-    if (own.slot_range.Contains(slot)) return replica.get();
+    const sharding::ShardDescriptor& own = replica.descriptor();
+    return own.shard != kv::kMetadataShard && !own.shard.is_none() && own.slot_range.Contains(slot);
+  };
+  ShardId& likely = likely_owners_[slot.value / (sharding::kSlotCount / likely_owners_.size()) %
+                                   likely_owners_.size()];
+  if (Replica* const replica = Find(likely); replica != nullptr && owns(*replica)) return replica;
+  for (const auto& [shard, replica] : running_) {
+    if (!owns(*replica)) continue;
+    likely = shard;
+    return replica.get();
   }
   return nullptr;
 }

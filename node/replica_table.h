@@ -3,11 +3,13 @@
 #ifndef FLOTILLA_NODE_REPLICA_TABLE_H_
 #define FLOTILLA_NODE_REPLICA_TABLE_H_
 
+#include <array>
 #include <functional>
 #include <map>
 #include <memory>
 #include <vector>
 
+#include "absl/container/flat_hash_map.h"
 #include "base/lifetime.h"
 #include "node/peer_table.h"
 #include "node/replica/replica.h"
@@ -96,6 +98,9 @@ class ReplicaTable {
   const Port port_;
 
   std::map<ShardId, std::shared_ptr<Replica>> running_;
+  // These find the same replicas faster. The second has the last answers of Owning.
+  absl::flat_hash_map<ShardId, Replica*> by_shard_;
+  mutable std::array<ShardId, 1024> likely_owners_{};
   // A replica stays here until it is opened again, removed, or replaced under a new id.
   std::map<ShardId, FailedReplica> failed_;
   std::map<ShardId, ReopenBackoff> reopen_backoffs_;

@@ -1,5 +1,6 @@
 #include "base/posix/posix_background_pool.h"
 
+#include <sched.h>
 #include <unistd.h>
 
 #include <tuple>
@@ -23,6 +24,9 @@ void PosixBackgroundPool::StartThreads(Priority priority, int count) {
     threads_.emplace_back([this, priority, &queue = queues_[priority]] {
       // On Linux this affects only the calling thread.
       if (priority == Priority::kLow) std::ignore = ::nice(kLowNiceness);
+      // These threads wake after each write to the disk, and need not preempt a request then.
+      const sched_param none{};
+      ::sched_setscheduler(0, SCHED_BATCH, &none);
       WorkLoop(queue);
     });
   }

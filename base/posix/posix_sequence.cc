@@ -45,6 +45,9 @@ class PosixSequenceSource::Pool {
     for (int i = 0; i < threads; ++i) {
       threads_.emplace_back([this] { Run(); });
       pthread_setname_np(threads_.back().native_handle(), name.c_str());
+      // Waking a shared thread must not preempt the node's, which has more work to hand out.
+      const sched_param none{};
+      if (threads > 1) pthread_setschedparam(threads_.back().native_handle(), SCHED_BATCH, &none);
     }
   }
 

@@ -84,7 +84,7 @@ struct NodeOptions {
   Duration round_spacing = std::chrono::milliseconds(8);
   // One turn applies and reads at most this many bytes on the node's own thread, which takes about
   // a millisecond.
-  size_t in_place_bytes = 128 << 10;
+  size_t in_place_bytes = 256 << 10;
   // A follower gathers committed puts up to either limit, and applies them as one batch.
   Duration gather_for = std::chrono::milliseconds(200);
   size_t gather_bytes = 128 << 10;

@@ -63,6 +63,17 @@ void Outbox::Release(NodeId to) {
   }
 }
 
+void Outbox::DropHeldReadRounds() {
+  bool holds_any = false;
+  for (auto& [to, held] : held_) {
+    std::erase_if(held.messages, [](const raft::Message& message) {
+      return std::holds_alternative<raft::Heartbeat>(message.body);
+    });
+    holds_any |= !held.messages.empty();
+  }
+  if (!holds_any) executor_.Cancel(std::exchange(timer_, 0));
+}
+
 void Outbox::OnTimeout() {
   timer_ = 0;
   for (const auto& [to, held] : held_) Release(to);

@@ -29,6 +29,8 @@ class Outbox {
   void Add(NodeId to, const PeerItem& item);
   void Add(const raft::Message& message);
   void Flush();
+  // The held heartbeats only confirm reads. Call this when other followers have done so.
+  void DropHeldReadRounds();
   void SetClusterVersion(uint32_t version) { cluster_version_ = version; }
   // Forwarded requests that the transport has dropped since this was last asked.
   std::vector<ForwardId> TakeUnsent() { return std::exchange(unsent_, {}); }

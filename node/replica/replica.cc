@@ -105,8 +105,44 @@ Replica::Replica(ReplicaStart start, ReplicaContext& context)
 
 void Replica::Receive(raft::Message message) {
   if (!shared_.phase.is_running()) return;
+  const auto& body = message.body;
+  const bool is_routine = std::holds_alternative<raft::Heartbeat>(body) ||
+                          std::holds_alternative<raft::HeartbeatResponse>(body) ||
+                          std::holds_alternative<raft::ReadIndexRequest>(body) ||
+                          std::holds_alternative<raft::ReadIndexResponse>(body);
+  // Answering these changes nothing else, unless the core's outputs show it.
+  const bool is_question = std::holds_alternative<raft::Heartbeat>(body) ||
+                           std::holds_alternative<raft::ReadIndexRequest>(body);
+  const bool needs_no_turn = IsIdle() || (is_question && !shared_.core.HasOutputs());
   shared_.core.Receive(std::move(message));
-  shared_.RequestTurn();
+  if (!is_routine) return shared_.RequestTurn();
+  needs_no_turn ? ContinueWithoutTurn() : context_.host.RequestTurn(shared_.shard);
+}
+
+void Replica::ContinueWithoutTurn() {
+  if (TakeOutputs()) shared_.RequestTurn();
+  context_.host.ScheduleTurn();
+}
+
+// An idle leader takes its ticks in pairs, which halves its heartbeats, if its followers wait long
+// enough to miss one of those.
+void Replica::TickIdly() {
+  const raft::RaftOptions& options = context_.options.raft;
+  if (IsLeader() && options.election_timeout_ticks >= 10 * options.heartbeat_ticks) {
+    if (context_.node.ticks % 2 == 0) return;
+    shared_.core.Tick();
+  }
+  shared_.core.Tick();
+  ContinueWithoutTurn();
+}
+
+bool Replica::HasPeriodicWork() const {
+  const kv::AppliedState& state = shared_.applied;
+  return !shared_.phase.is_running() || !HasLeader() || !apply_queue_.empty() ||
+         shared_.phase.is_applying() || requests_.pending_writes() > 0 ||
+         !requests_.reads().IsIdle() || !state.txns.empty() || state.expiry.HasDeadlines() ||
+         state.sweep_from.has_value() || splitter_.is_preparing() || sender_.IsDelivering() ||
+         shared_.engine_stats.write_limit > 0;
 }
 
 void Replica::OnSnapshotAnswer(const SnapshotAnswer& answer) {
@@ -138,6 +174,11 @@ absl::StatusOr<ScrubProgress> Replica::Scrub(LogIndex after) {
 }
 
 void Replica::Tick() {
+  if (IsIdle() && !context_.node.ticks_idle_replicas && shared_.phase.is_running()) {
+    return TickIdly();
+  }
+  const bool is_quiet = context_.node.replicas > kManyReplicas && !HasPeriodicWork();
+  shared_.quiet_ticks = is_quiet ? std::min(shared_.quiet_ticks + 1, kTicksUntilIdle) : 0;
   installer_.Tick();
   backups_.Tick();
   if (shared_.phase.has_failed()) return;
@@ -151,11 +192,12 @@ void Replica::Tick() {
   splitter_.Tick();
   maintenance_.ProposeWhenDue(LeaderMaintenance::kTick);
   if (!shared_.phase.has_failed()) scrubber_.Tick();
-  shared_.RequestTurn();
+  context_.host.RequestTurn(shared_.shard);
 }
 
 void Replica::Obey(const ShardOrder& order) {
   if (!shared_.phase.is_running() || !IsLeader()) return;
+  shared_.RequestTurn();
   if (const auto* members = std::get_if<ChangeMembers>(&order.what)) {
     membership_.Obey(*members);
   } else if (const auto* hand_over = std::get_if<HandOver>(&order.what)) {
@@ -190,15 +232,8 @@ void Replica::Turn() {
     requests_.ProposeOrForwardWrites();
     requests_.reads().Register();
   }
-  while (!shared_.phase.is_installing() && shared_.core.HasOutputs()) {
-    raft::Outputs outputs = shared_.core.TakeOutputs();
-    if (!outputs.data_loss.empty()) {
-      // A restart must not make it a voter again.
-      context_.log.Enqueue(shared_.shard, storage::SuspectRecord(), [] {});
-      return Fail(absl::DataLossError(std::string(outputs.data_loss)));
-    }
-    CarryOut(std::move(outputs));
-  }
+  if (TakeOutputs()) shared_.quiet_ticks = 0;
+  if (shared_.phase.has_failed()) return;
   splitter_.ContinueChild();
   // A snapshot waits until the child is made of the state that it replaces.
   const bool quiet = outstanding_persists_ == 0 && outstanding_fetches_ == 0 &&
@@ -206,6 +241,24 @@ void Replica::Turn() {
                      !splitter_.blocks_apply() && apply_queue_.empty();
   if (shared_.phase.is_draining() && quiet) installer_.Install();
   requests_.ArmDeadlineTimer();
+}
+
+bool Replica::TakeOutputs() {
+  bool has_news = false;
+  while (!shared_.phase.is_installing() && shared_.core.HasOutputs()) {
+    raft::Outputs outputs = shared_.core.TakeOutputs();
+    if (!outputs.data_loss.empty()) {
+      // A restart must not make it a voter again.
+      context_.log.Enqueue(shared_.shard, storage::SuspectRecord(), [] {});
+      Fail(absl::DataLossError(std::string(outputs.data_loss)));
+      break;
+    }
+    has_news |= outputs.role_change || outputs.persist || !outputs.committed.empty() ||
+                !outputs.snapshots.empty() ||
+                (!outputs.reads.empty() && requests_.pending_reads() > 0);
+    CarryOut(std::move(outputs));
+  }
+  return has_news;
 }
 
 void Replica::CheckInvariants() const {

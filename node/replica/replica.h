@@ -81,6 +81,8 @@ class Replica {
   raft::Member self() const { return shared_.self; }
   // False while the replica waits for its first snapshot.
   bool HasState() const { return shared_.applier.has_state(); }
+  // Whether it only exchanges heartbeats, for which it needs no turn.
+  bool IsIdle() const { return shared_.quiet_ticks >= kTicksUntilIdle; }
   bool IsLeader() const { return shared_.IsLeader(); }
   bool HasLeader() const { return shared_.HasLeader(); }
   Route CurrentRoute() const { return shared_.CurrentRoute(); }
@@ -96,9 +98,16 @@ class Replica {
   std::vector<ShardReport> Report() const;
 
  private:
+  FLOTILLA_LIMIT(int, kTicksUntilIdle, 20, 2);
+
   Replica(ReplicaStart start, ReplicaContext& context);
 
   void CheckInvariants() const;
+  bool HasPeriodicWork() const;
+  void TickIdly();
+  void ContinueWithoutTurn();
+  // Carries them out. Returns whether they were more than messages.
+  bool TakeOutputs();
   void CarryOut(raft::Outputs outputs);
   void OnRoleChange(const raft::RoleChange& change);
   void Persist(raft::PersistRequest request);

@@ -24,8 +24,12 @@ void SharedCommits::Run(PendingWrite write, kv::Command command) {
   Call call{std::move(write), std::get<kv::BeginTxn>(std::move(command.operation)).body,
             command.identity, std::move(command.user), context_.Now()};
   if (std::string name = QueueNameOf(call); !name.empty() && command.keyspace == 0) {
-    const auto [queue, is_new] = queues_.try_emplace(name);
-    if (!is_new) return queue->second.push_back(std::move(call));
+    const auto [place, is_new] = queues_.try_emplace(name, Queue{.began = call.arrived});
+    if (Queue& queue = place->second; !is_new) {
+      queue.waiting.push_back(std::move(call));
+      if (queue.waiting.size() == queue.expected) StartNext(std::move(name));
+      return;
+    }
     ContinueAfter(call.write, std::move(name));
   }
   RunAlone(std::move(call));
@@ -69,19 +73,34 @@ void SharedCommits::ContinueAfter(PendingWrite& write, std::string queue) {
                                 failures = failures_](WriteReply reply) mutable {
     outer.milestones = reply.milestones;
     outer.Answer(std::move(reply));
-    if (failures == failures_ && !queue.empty()) StartNext(std::move(queue));
+    if (failures == failures_ && !queue.empty()) AwaitCallers(std::move(queue));
   });
 }
 
-void SharedCommits::StartNext(std::string queue) {
-  const auto waiting = queues_.find(queue);
-  FLOTILLA_CHECK(waiting != queues_.end());
-  std::vector<Call> calls = TakeGroup(waiting->second);
+// Otherwise callers that come right back would form two groups, which take turns.
+void SharedCommits::AwaitCallers(std::string name) {
+  FLOTILLA_LIMIT(Duration, kLongestLinger, 2ms, 100us);
+  Queue& queue = queues_.at(name);
+  if (queue.sharers == 1) return StartNext(std::move(name));
+  queue.expected = queue.waiting.size() + queue.sharers;
+  const MonoTime now = context_.Now();
+  queue.timer =
+      context_.env.executor.PostAt(now + std::min((now - queue.began) / 2, kLongestLinger),
+                                   lifetime_.Guard([this, name] { StartNext(name); }));
+}
+
+void SharedCommits::StartNext(std::string name) {
+  Queue& queue = queues_.at(name);
+  context_.env.executor.Cancel(std::exchange(queue.timer, 0));
+  std::vector<Call> calls = TakeGroup(queue.waiting);
   if (calls.empty()) {
-    queues_.erase(waiting);
-  } else {
-    Start(std::move(calls), std::move(queue));
+    queues_.erase(name);
+    return;
   }
+  queue.sharers = calls.size();
+  queue.began = context_.Now();
+  queue.expected = 0;
+  Start(std::move(calls), std::move(name));
 }
 
 void SharedCommits::Start(std::vector<Call> calls, std::string queue) {
@@ -156,7 +175,8 @@ void SharedCommits::OnSharedReply(std::vector<Call> calls, WriteReply reply, boo
 
 void SharedCommits::Tick() {
   std::vector<std::vector<Call>> late;
-  for (auto& [name, waiting] : queues_) {
+  for (auto& [name, queue] : queues_) {
+    std::list<Call>& waiting = queue.waiting;
     while (!waiting.empty() && waiting.front().arrived + kLongestWaitToShare < context_.Now())
       late.push_back(TakeGroup(waiting));
   }
@@ -165,8 +185,9 @@ void SharedCommits::Tick() {
 
 void SharedCommits::Fail(const Error& error) {
   ++failures_;
-  for (auto& [name, waiting] : std::exchange(queues_, {})) {
-    for (Call& call : waiting) call.write.Answer({.error = error});
+  for (auto& [name, queue] : std::exchange(queues_, {})) {
+    context_.env.executor.Cancel(queue.timer);
+    for (Call& call : queue.waiting) call.write.Answer({.error = error});
   }
 }
 

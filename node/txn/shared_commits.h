@@ -37,11 +37,22 @@ class SharedCommits {
     MonoTime arrived;
   };
 
+  struct Queue {
+    std::list<Call> waiting;
+    // Of the latest commit.
+    size_t sharers = 1;
+    MonoTime began;
+    // After it, the next one begins when so many wait, or with the timer. 0 while it runs.
+    size_t expected = 0;
+    TimerId timer = 0;
+  };
+
   // Returns the same name for all calls that may share a commit, and none if this one may not.
   std::string QueueNameOf(const Call& call) const;
   // Makes the answer to `write` start the queue's next commit.
   void ContinueAfter(PendingWrite& write, std::string queue);
-  void StartNext(std::string queue);
+  void AwaitCallers(std::string name);
+  void StartNext(std::string name);
   // An empty `queue` does not wait for this commit.
   void Start(std::vector<Call> calls, std::string queue);
   std::vector<Call> TakeGroup(std::list<Call>& waiting) const;
@@ -51,8 +62,8 @@ class SharedCommits {
 
   const TxnContext& context_;
   Coordinator& coordinator_;
-  // A queue exists while its commit runs.
-  std::map<std::string, std::list<Call>> queues_;
+  // A queue exists while its commit runs, or is about to.
+  std::map<std::string, Queue> queues_;
   uint64_t failures_ = 0;  // counts the calls of Fail, which ends all queues
   Lifetime lifetime_;
 };

@@ -32,14 +32,6 @@ RaftLog::RaftLog(Position base, std::vector<Entry> entries, LogIndex commit, Log
   EvictBeyondCache();
 }
 
-Term RaftLog::last_term() const { return slots_.empty() ? base_.term : slots_.back().entry.term; }
-
-std::optional<Term> RaftLog::TermAt(LogIndex index) const {
-  if (index == base_.index) return base_.term;
-  if (index < base_.index || index > last_index()) return std::nullopt;
-  return SlotAt(index).entry.term;
-}
-
 bool RaftLog::IsCoveredBy(Position last) const {
   if (last.term != last_term()) return last.term > last_term();
   return last.index >= last_index();
@@ -61,6 +53,7 @@ void RaftLog::Append(Entry entry) {
   FLOTILLA_CHECK_EQ(entry.index, last_index().next());
   FLOTILLA_CHECK_GE(entry.term, last_term());
   const uint64_t end_offset = EndOffset(last_index()) + entry.ByteSize();
+  if (slots_.empty() || entry.term != run_.term) run_ = {entry.index, entry.term};
   slots_.push_back({std::move(entry), end_offset});
 }
 
@@ -68,6 +61,7 @@ void RaftLog::TruncateFrom(LogIndex index) {
   FLOTILLA_CHECK_GT(index, commit_);
   FLOTILLA_CHECK_LE(index, last_index());
   slots_.erase(slots_.begin() + static_cast<std::ptrdiff_t>(index - first_index()), slots_.end());
+  if (!slots_.empty()) run_ = {last_index(), slots_.back().entry.term};
 }
 
 void RaftLog::CommitTo(LogIndex index) {

@@ -38,13 +38,17 @@ class RaftLog {
   Position base() const { return base_; }
   LogIndex first_index() const { return base_.index.next(); }
   LogIndex last_index() const { return base_.index + slots_.size(); }
-  Term last_term() const;
+  Term last_term() const { return slots_.empty() ? base_.term : run_.term; }
   LogIndex commit() const { return commit_; }
   LogIndex applying() const { return applying_; }
   LogIndex applied() const { return applied_; }
 
   // None outside [first_index - 1, last_index].
-  std::optional<Term> TermAt(LogIndex index) const;
+  std::optional<Term> TermAt(LogIndex index) const {
+    if (index == base_.index) return base_.term;
+    if (index < base_.index || index > last_index()) return std::nullopt;
+    return index >= run_.index ? run_.term : SlotAt(index).entry.term;
+  }
   bool Contains(Position position) const { return TermAt(position.index) == position.term; }
   // Whether a log that ends there is at least as complete as this one (Raft thesis 3.6.1).
   bool IsCoveredBy(Position last) const;
@@ -98,6 +102,8 @@ class RaftLog {
   uint64_t base_offset_ = 0;
   // Slot i holds index base_.index + 1 + i.
   std::deque<Slot> slots_;
+  // All slots from this index on have this term. With many groups, a slot is rarely in the cache.
+  Position run_;
   // Invariant: base_.index <= applied_ <= applying_ <= commit_ <= last_index().
   LogIndex commit_;
   LogIndex applying_;

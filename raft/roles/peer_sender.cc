@@ -100,9 +100,11 @@ bool PeerSender::NeedsHeartbeat() const {
 void PeerSender::SendHeartbeat() {
   const LogIndex commit = std::min(state_.log().commit(), progress_.match());
   state_.Send(progress_.member(), Heartbeat{commit, read_round_});
-  state_.outputs.messages.back().may_wait = progress_.is_spare && !progress_.heartbeat_due;
+  const bool may_wait = progress_.is_spare && !progress_.heartbeat_due;
+  state_.outputs.messages.back().may_wait = may_wait;
   progress_.heartbeat_due = false;
-  progress_.sent_commit = std::max(progress_.sent_commit, commit);
+  // The host may drop one that waits.
+  if (!may_wait) progress_.sent_commit = std::max(progress_.sent_commit, commit);
   progress_.sent_counter = read_round_;
 }
 

@@ -21,9 +21,7 @@ FLOTILLA_LIMIT(size_t, kReadBatches, 2, 1);
 // exact.
 FLOTILLA_LIMIT(Duration, kIdleReadRounds, 200ms, 50ms);
 // Those requests cost as much as the heartbeats. So a node with many replicas makes them less often
-// for a replica that has served no stale read lately. The interval stays well below kLongBehind.
-FLOTILLA_LIMIT(size_t, kManyReplicas, 32, 1);
-FLOTILLA_LIMIT(Duration, kRareIdleReadRounds, 600ms, 200ms);
+// for a replica that has served no stale read lately.
 FLOTILLA_LIMIT(Duration, kStaleReadsExpected, 1min, 1s);
 // A replica counts as behind when it was last up to date this long ago.
 FLOTILLA_LIMIT(Duration, kLongBehind, 1s, 800ms);
@@ -97,7 +95,7 @@ void ReplicaReads::Register() {
   FLOTILLA_CHECK(!shared_.phase.holds_snapshot());
   const MonoTime now = shared_.Now();
   const bool rarely = context_.node.replicas > kManyReplicas && now >= stale_reads_expected_until_;
-  const Duration interval = rarely ? kRareIdleReadRounds : kIdleReadRounds;
+  const Duration interval = rarely ? kIdleInterval : kIdleReadRounds;
   // All replicas of the node ask at the same multiples of the interval, and so share envelopes.
   const bool idle = !reads_.has_waiting() && now.time_since_epoch() / interval ==
                                                  last_read_round_.time_since_epoch() / interval;
@@ -160,7 +158,7 @@ void ReplicaReads::OnReadsExecuted(uint64_t batch, MonoTime fresh_as_of,
     reads[i].Answer(ToReadReply(std::move(results[i]), route, stale ? lag : Duration(0)));
   }
   if (!lost.ok()) shared_.fail(lost);
-  shared_.RequestTurn();
+  reads_.size() > 0 ? shared_.RequestTurn() : context_.host.ScheduleTurn();
 }
 
 // Only the leader can keep new locks away until the read has had its turn.

@@ -41,6 +41,9 @@ class ReplicaReads {
   bool HasStateFor(const kv::ReadRequest& read) const;
   PendingReads& pending() { return reads_; }
   size_t size() const { return reads_.size(); }
+  bool IsIdle() const {
+    return size() == 0 && parked_reads_.empty() && shared_.Now() >= stale_reads_expected_until_;
+  }
 
  private:
   void Queue(PendingRead read);

@@ -57,6 +57,7 @@ ReplicaRequests::~ReplicaRequests() { context_.env.executor.Cancel(deadline_time
 TxnContext ReplicaRequests::MakeTxnContext() {
   const auto read_again = [this](PendingRead read) { reads_.pending().AddReady(std::move(read)); };
   return {.applied = shared_.applied,
+          .cluster_version = context_.node.cluster_version,
           .env = context_.env,
           .metrics = context_.metrics,
           .router = context_.host,

@@ -9,6 +9,7 @@
 #include "base/clock.h"
 #include "base/disk.h"
 #include "base/executor.h"
+#include "base/limit.h"
 #include "base/logger.h"
 #include "kv/cluster_version.h"
 #include "node/api/environment.h"
@@ -34,11 +35,19 @@
 
 namespace flotilla::node {
 
+// On a node with more replicas than this, the idle ones only exchange heartbeats, and do their
+// other periodic work at this interval. It stays well below the second after which a replica is
+// behind.
+FLOTILLA_LIMIT(size_t, kManyReplicas, 32, 1);
+FLOTILLA_LIMIT(Duration, kIdleInterval, 600ms, 200ms);
+
 // Facts about the whole node. Only NodeImpl and its DiskMonitor change them.
 struct HostState {
   NodePhase phase = NodePhase::kStarting;
   // Counts the node's ticks since its start.
   uint64_t ticks = 0;
+  // Whether the idle replicas do their periodic work in the latest tick.
+  bool ticks_idle_replicas = true;
   // The number of running replicas at the last tick.
   size_t replicas = 0;
   // The node may write and send the formats up to this version (docs/upgrades.md). It only rises.

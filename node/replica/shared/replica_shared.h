@@ -18,7 +18,10 @@ namespace flotilla::node {
 struct ReplicaShared {
   MonoTime Now() const { return context.env.clock.Now(); }
   // Has Replica::Turn run in the node's next turn.
-  void RequestTurn() const { context.host.RequestTurn(shard); }
+  void RequestTurn() const {
+    quiet_ticks = 0;
+    context.host.RequestTurn(shard);
+  }
   // Wraps a callback so that it does nothing once the replica is gone. Unlike Lifetime::Guard, it
   // keeps the replica alive while the callback runs.
   template <typename Callback>
@@ -43,6 +46,8 @@ struct ReplicaShared {
   const ShardId shard;
   const raft::Member self;
   ReplicaContext& context;
+  // Counts the ticks in a row that have found nothing to do, with only heartbeats in between.
+  mutable int quiet_ticks = 0;
   raft::RaftCore core;
   Applier applier;
   // Stops the whole replica.

@@ -38,6 +38,8 @@ class RoundPacer {
   // Takes effect at the next EndTurn.
   void OnAnswered(ShardId shard);
   void EndTurn();
+  // Whether this turn has had the last answer of a round.
+  bool is_answered() const { return state_ == State::kUnderWay && unanswered_.empty(); }
 
  private:
   enum class State { kOpen, kUnderWay, kLingering };

@@ -28,6 +28,9 @@ void StatusBoard::Report() {
   report->when = clock_.Now();
   TrackCatchingUp(*report);
   const bool ready = report->ready;
+  // A report visits every replica, which would be much of an idle node's work.
+  const Duration pause =
+      kInterval * std::min<int64_t>(1 + std::ssize(report->status.replicas) / 64, 5);
   if (stopped_) {
     report->wait = {"the node is stopping", ""};
   } else if (!ready) {
@@ -39,7 +42,7 @@ void StatusBoard::Report() {
     latest_ = std::move(report);
   }
   if (ready != std::exchange(ready_, ready)) on_ready_(ready);
-  if (!stopped_) timer_ = executor_.PostAt(clock_.Now() + kInterval, [this] { Report(); });
+  if (!stopped_) timer_ = executor_.PostAt(clock_.Now() + pause, [this] { Report(); });
 }
 
 // Later lags do not count, or one shard without a majority would take all its nodes out of service.
