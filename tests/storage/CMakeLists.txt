@@ -1,5 +1,6 @@
 flotilla_test(storage
   SOURCES
+    compaction_plan_test.cc
     compaction_room_test.cc
     engine_contract_test.cc
     engine_crash_test.cc
@@ -34,6 +35,7 @@ flotilla_test(storage
     log_test.cc
     map_engine_test.cc
     map_rows_test.cc
+    memtable_test.cc
     open_files_test.cc
     reserved_disk_test.cc
     shorthand.h

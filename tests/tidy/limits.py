@@ -34,6 +34,7 @@ FIXED = {
     "dictated by Redis, Lua or LevelDB": """
         kAlwaysGrantedBytes kBlockStartBytes kBulkBytesBeforeLogin kBulkBytesMax
         kBytesHashedAsInRedis kLevel0BehindFiles kLevel0SlowdownFiles kLevel0StopFiles
+        kLevel0DueFiles kLevelCount
         kLineBytesMax kNodeBytes kPackDepthMax kQuotedBytesMax kSmallHash kWordsBeforeLogin""",
     "users rely on it: a smaller one would refuse valid requests, or break a promise": """
         kAsSmallAsADelete kBytesOnLowDisk kCopiedBytesLimit kDebtMax kDefaultProgressInterval
@@ -62,7 +63,8 @@ FIXED = {
         kPerRemoteByte kPerRemoteRead kRead kReservedMax kRestPerHold kRestPerShard kResultBytes
         kRetainedHookIntervalMin kScannedBytesPerHook kSchedulingDelaysPerSync kSessionTimeSteps
         kShareOfTheWay kSlowDiskFactor kSteadyAfter kSteadySpans kStepBytes kStepLimitPerHoldLimit
-        kUsualStartBytes kWrite kWritesPerCheck space_reclaimer.kPause""",
+        kUsualStartBytes kUsualTables kWrite kWritesPerCheck compaction_plan.kMiB
+        skipped_rows.kGoldenRatio space_reclaimer.kPause""",
     "a divisor on the path of every request": "kGetsPerCountedSeek deadline_wheel.kBuckets",
 }
 

@@ -4,6 +4,7 @@
 #include <chrono>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -140,6 +141,77 @@ TEST_F(NodeTransactions, AWatchedSlotWaitsForATransactionAsLongAsItsVotingMayLas
   // After two seconds the shard learns that the home knows no such transaction.
   EXPECT_LT(wait_of_neighbour(1, std::chrono::seconds(1)), std::chrono::seconds(2));
   EXPECT_GE(wait_of_neighbour(2, std::chrono::seconds(5)), std::chrono::seconds(2));
+}
+
+TEST_F(NodeTransactions, CallersOfTheSameKeysShareCommitsAndKeepTheirAnswersAndEvents) {
+  const std::vector<std::string> keys = {KeyIn(0), KeyIn(1)};
+  const sharding::Slot slot = sharding::SlotOf(keys[1]);
+  ASSERT_TRUE(rig_.Write(1, {.operation = kv::KeepHistory{"", "", slot}}).error.ok());
+  const kv::ReadResult before = rig_.Read(1, {.operation = kv::Get{keys[1]}}).result;
+  const kv::SessionToken session = *kv::DecodeSessionToken(
+      rig_.Write(1, {.operation = kv::OpenSession{keys[0]}}).result.session_token);
+  std::map<uint64_t, std::vector<kv::CommandResult>> answers;
+  const auto send = [&](uint64_t sequence, kv::Operation operation) {
+    ++running_;
+    rig_.node(1)->Write(
+        {.context = {.deadline = Now() + std::chrono::seconds(5)},
+         .command = MakeBytes(kv::EncodeCommand(
+             {.identity = {session, sequence}, .operation = std::move(operation)}))},
+        [&, sequence](const WriteReply& reply) {
+          EXPECT_TRUE(reply.error.ok()) << reply.error.message;
+          EXPECT_EQ(answers.try_emplace(sequence, reply.result.nested).first->second,
+                    reply.result.nested);
+          --running_;
+        });
+  };
+  for (uint64_t sequence = 1; sequence <= 20; ++sequence) send(sequence, IncrementAll(keys));
+  Stop();
+  EXPECT_LE(rig_.Read(1, {.operation = kv::Get{keys[1]}}).result.applied, before.applied + 6);
+
+  // Neither a retry, nor a call beside its own retry, nor a failing call harms the others.
+  for (const uint64_t sequence : {21, 22, 7}) send(sequence, IncrementAll(keys));
+  Stop();
+  for (const uint64_t sequence : {23, 24, 24}) send(sequence, IncrementAll(keys));
+  Stop();
+  for (const uint64_t sequence : {25, 26}) send(sequence, IncrementAll(keys));
+  send(27,
+       kv::BeginTxn{{.operations = {kv::Increment{keys[0]}, kv::Increment{keys[1], INT64_MAX}}}});
+  Stop();
+  EXPECT_TRUE(answers.at(27).empty());
+  EXPECT_EQ(rig_.Get(1, keys[0]), "26");
+
+  kv::ReadChanges read;
+  read.slots = {slot, slot};
+  read.after = before.revision;
+  const auto changes = rig_.Read(1, {.operation = read}).result.change_pages.at(0).changes;
+  ASSERT_EQ(changes.size(), 26U);
+  for (size_t i = 0; i < changes.size(); ++i) {
+    EXPECT_EQ(changes[i].row.value, std::to_string(i + 1));
+    EXPECT_EQ(changes[i].row.version, answers.at(i + 1).at(1).version);
+  }
+}
+
+TEST_F(NodeTransactions, AMergedPageLeavesOutAShardWhoseFirstKeyIsLocked) {
+  PrepareOrphan(KeyIn(1));
+  const kv::ScanPage page{.from = KeyIn(1), .slots = sharding::SlotRange(), .merge_slots = {{}}};
+  const std::vector<sharding::SlotRange> others = {{{0}, {4095}}, {{8192}, {16383}}};
+  EXPECT_EQ(rig_.Read(1, {.operation = page}).result.view_slot_ranges, others);
+}
+
+TEST_F(NodeTransactions, AMergedPageIsFullEvenIfOneShardHasAllItsKeys) {
+  for (int i = 10; i < 50; ++i)
+    ASSERT_TRUE(rig_.Put(1, "{tag}" + std::to_string(i), "v").error.ok());
+  for (const bool reverse : {false, true}) {
+    const kv::ScanPage page{.from = "z",
+                            .max_rows = 30,
+                            .reverse = reverse,
+                            .slots = sharding::SlotRange(),
+                            .merge_slots = {{}}};
+    const kv::ReadResult merged = rig_.Read(1, {.operation = page}).result;
+    EXPECT_EQ(merged.view_slot_ranges, page.merge_slots);
+    EXPECT_EQ(merged.rows.size(), 30U);
+    EXPECT_EQ(merged.resume_key, reverse ? "{tag}20" : "{tag}40");
+  }
 }
 
 TEST_F(NodeTransactions, TransactionsOverTwoHotKeysWaitInsteadOfFailing) {

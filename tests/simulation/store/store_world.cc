@@ -301,6 +301,7 @@ constexpr std::string_view kRareSituations =
     "redis.split_with_reservation redis.watch_broke redis.watch_held snapshot.hold_lapsed "
     "snapshot.hold_met_locks snapshot.split_with_hold snapshot.turn_shared snapshot.write_waited "
     "txn.aborted txn.answer_refused_by_session txn.answer_replayed txn.answered_without_writes "
+    "txn.commit_shared "
     "txn.committed_at_once txn.committed_in_three_shards txn.condition_false_in_participant "
     "txn.copy_of_record_forgotten txn.decided_by_next_leader txn.decided_in_child "
     "txn.expired_under_intent txn.expired_under_shared_lock txn.finished_in_child "

@@ -1,5 +1,6 @@
 #include "tests/simulation/store/callers/caller.h"
 
+#include <algorithm>
 #include <chrono>
 
 #include "flotilla/v1/kv.pb.h"
@@ -12,6 +13,27 @@ CommandDraws Caller::DrawAcrossSlots() const {
   for (size_t i = 0; i < context.options.slots[0].size(); ++i)
     keys.push_back(random.Pick(context.options.slots)[i]);
   return {context, keys, hurries};
+}
+
+std::function<void(Caller&)> InCrowd(std::function<void(Caller&)> action) {
+  return [action = std::move(action)](Caller& caller) {
+    const bool crosses = caller.context.options.Has(Feature::kTransactions);
+    const std::vector<std::string> keys =
+        (crosses ? caller.DrawAcrossSlots() : caller.DrawInSlot()).keys();
+    const auto outcomes = std::make_shared<std::vector<bool>>();
+    while (caller.crowd.size() < 4)
+      caller.crowd.push_back(std::make_shared<Caller>(Caller{caller.context}));
+    for (const std::shared_ptr<Caller>& one : caller.crowd) {
+      one->endpoint = caller.endpoint;
+      one->hurries = caller.hurries;
+      one->common_keys = keys;
+      one->done = [&caller, outcomes](bool is_served) {
+        outcomes->push_back(is_served);
+        if (outcomes->size() == caller.crowd.size()) caller.done(std::ranges::min(*outcomes));
+      };
+      action(*one);
+    }
+  };
 }
 
 CommandDraws Caller::DrawAtomic() const {

@@ -172,7 +172,7 @@ class NativeCall : public std::enable_shared_from_this<NativeCall> {
                                : request_->End(Ending::kServed, result.ShortDebugString());
     if (result.has_grant_lease()) lease_ = NameOfLeaseId(caller_, result.grant_lease().lease_id());
     if (result.error().failed_operation() > 0) caller_.context.run.record.Mark("call.batch_undone");
-    request_->Add(
+    request_->AddAtomic(
         [operation = operation_, result, is_served, lease = lease_](StepRun& run) {
           RunNativeOperation(run, operation, is_served ? &result : nullptr, lease);
         },
@@ -200,6 +200,16 @@ void WriteKey(Caller& caller) { Perform(caller, caller.DrawInSlot().Write()); }
 void TransactInSlot(Caller& caller) { Perform(caller, caller.DrawInSlot().Transaction(false)); }
 void TransactAcrossSlots(Caller& caller) {
   Perform(caller, caller.DrawAcrossSlots().Transaction(true));
+}
+
+void TransactOnCommonKeys(Caller& caller) {
+  CommandDraws draws(caller.context, caller.common_keys, caller.hurries);
+  v1::PipelineOperation operation;
+  while (!operation.has_txn()) operation = draws.Transaction(true);
+  operation.mutable_txn()->clear_conditions();
+  for (const std::string& key : draws.keys())
+    operation.mutable_txn()->add_then()->mutable_get()->set_key(key);
+  Perform(caller, operation);
 }
 
 void UseRedisOverGrpc(Caller& caller) {
@@ -342,6 +352,7 @@ std::vector<Action> NativeActions() {
       {"write", kKeys, 30, WriteKey},
       {"transaction in a slot", kKeys, 12, TransactInSlot},
       {"transaction across slots", kTransactions, 30, TransactAcrossSlots},
+      {"transactions on the same keys", kTransactions, 2, InCrowd(TransactOnCommonKeys)},
       {"Redis commands over gRPC", kRedis, 5, UseRedisOverGrpc},
       {"session", kUsers, 8, ManageSession},
   };

@@ -166,7 +166,7 @@ void RenameAcrossSlots(Caller& caller, RedisClient& client) {
   request->Uses(words);
   client.Send({words}, [=, &caller](const Replies& replies) {
     const bool is_served = request->End(EndingOfReply(replies[0]), replies[0]);
-    request->Add(RunCommands({words}, replies, {}), KeysOfAll({words}, true))
+    request->AddAtomic(RunCommands({words}, replies, {}), KeysOfAll({words}, true))
         .context.runs_on_copies = RunsLikeScript(words);
     caller.done(is_served);
   });
@@ -269,7 +269,7 @@ class RedisTransaction : public std::enable_shared_from_this<RedisTransaction> {
       run.Expect(is_nil ? may_abort : may_run);
       if (!is_nil) commands(run);
     };
-    request.Add(step, KeysOfAll(commands_, true)).context.runs_on_copies =
+    request.AddAtomic(step, KeysOfAll(commands_, true)).context.runs_on_copies =
         std::ranges::any_of(commands_, RunsLikeScript);
   }
 
@@ -325,24 +325,26 @@ void RunScript(Caller& caller, RedisClient& client, const std::vector<Words>& co
     const bool is_killed = reply.find("SCRIPT KILL") != std::string::npos;
     const bool is_served = request->End(is_killed ? Ending::kRefused : EndingOfReply(reply), reply);
     const bool has_replies = is_served && !(fails && reply.starts_with("-ERR"));
-    // The other scripts of its batch may write the other keys.
-    const std::vector<std::string>& all = caller.context.options.all_keys;
-    std::set<std::string> writable = KeysOfAll(commands, true);
-    if (!writable.empty() && !SpansSlots(keys)) {
-      for (const std::string& key : all) {
-        if (sharding::SlotOf(key) == sharding::SlotOf(*keys.begin())) writable.insert(key);
-      }
-    }
-    Chain& chain = request->Add(
+    Chain& chain = request->AddAtomic(
         RunCommands(commands, has_replies ? std::optional(RespItems(reply)) : std::nullopt,
                     {resp3, true}),
-        writable);
+        KeysOfAll(commands, true));
     chain.context.runs_on_copies = true;
     if (!SpansSlots(keys))
       chain.batch =
           (uint64_t{caller.endpoint.node} + 1) << 16 | sharding::SlotOf(*keys.begin()).value;
     done(is_served);
   });
+}
+
+template <bool IsScript>
+void SendOnCommonKeys(Caller& caller, RedisClient& client) {
+  std::vector<Words> commands =
+      CommandDraws(caller.context, caller.common_keys, caller.hurries).Commands(true);
+  Words& exists = commands.emplace_back(caller.common_keys);
+  exists.insert(exists.begin(), "exists");
+  if (IsScript) return RunScript(caller, client, commands, caller.done);
+  std::make_shared<RedisTransaction>(caller, client, commands)->Watch({});
 }
 
 void SendScript(Caller& caller, RedisClient& client) {
@@ -430,6 +432,8 @@ std::vector<Action> RedisActions() {
       {"pipeline on the cluster port", kRedis, 4, SendToClusterPort},
       {"command across slots", kRedis, 6, WithRedis(SendAcrossSlots)},
       {"MULTI", kRedis, 20, WithRedis(SendTransaction)},
+      {"MULTIs on the same keys", kRedis, 1, InCrowd(WithRedis(SendOnCommonKeys<false>))},
+      {"scripts on the same keys", kScripts, 1, InCrowd(WithRedis(SendOnCommonKeys<true>))},
       {"mass expiry", kManyKeys, 1, WithRedis(ExpireCrowd)},
       {"rename across slots", kScripts, 4, WithRedis(RenameAcrossSlots)},
       {"script", kScripts, 25, WithRedis(SendScript)},

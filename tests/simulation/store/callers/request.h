@@ -73,6 +73,9 @@ class Request {
     return Add(std::move(step), std::move(writable), ending_);
   }
   Chain& Add(Step step, std::set<std::string> writable, Ending ending);
+  // Like Add, for an atomic call. Across slots, it may share a commit with others on the same
+  // slots.
+  Chain& AddAtomic(Step step, std::set<std::string> writable);
   // Fails the run if the call was served and this is false.
   void Expect(bool holds);
   // The counts of all chains so far add up to `total`.

@@ -31,7 +31,7 @@ struct Chain {
   std::set<std::string> writable;  // the keys that it may change
   Fate fate = Fate::kDone;
   StepContext context;
-  // Scripts with the same number here may share a commit. 0: the chain commits alone.
+  // Calls with the same number here may share a commit. 0: the chain commits alone.
   uint64_t batch = 0;
   // The next chain of the history has the unanswered commands of the same pipeline and slot. They
   // may share this chain's last commit, because a connection can break between two replies.

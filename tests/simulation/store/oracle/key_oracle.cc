@@ -145,6 +145,14 @@ void KeyOracle::OnStep(const ReplayedStep& step) {
     txn->recorded.merge(recorded);
     recorded = txn->recorded;
     origin = {txn->origin.prepared, txn->origin.decided, commands_, txn->origin.decided_at, now};
+    // One share of a commit may create a key, and another delete it again.
+    for (const auto& part : step.before.txns.parts) {
+      if (!txn->commit.has_value() || step.after.txns.FindPart(part->id) != nullptr) continue;
+      for (const kv::KeyLock& lock : part->keys) {
+        if (step.slot_range.Contains(lock.slot) && recorded.contains(lock.key))
+          changes.emplace(lock.key, ReadKeyState(step.state, lock.key));
+      }
+    }
   } else {
     // A command may create a key and delete it again.
     for (const auto& [key, events] : recorded) {

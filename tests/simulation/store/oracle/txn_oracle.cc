@@ -144,6 +144,7 @@ void TxnOracle::MarkSituations(const ReplayedStep& step) {
 void TxnOracle::MarkDecision(const ReplayedStep& step, const kv::DecideTxn& decide) {
   const bool stands = kv::DecideTxnResult::From(step.result).is_answer_accepted;
   MarkIf(stands, decide.prepares.empty() ? "txn.answered_without_writes" : "txn.committed");
+  MarkIf(stands && decide.shared_answers.size() > 1, "txn.commit_shared");
   MarkIf(stands && decide.prepares.size() > 2, "txn.committed_in_three_shards");
   MarkIf(!stands, decide.answer.empty() ? "txn.aborted" : "txn.answer_refused_by_session");
   const auto& [shard, term] = beginnings_.at(decide.id);
