@@ -47,7 +47,7 @@ security-test:      ## TLS, users and limits: check every port, and measure what
 upgrade-test:       ## from each release to this build and back, under load (FROM=last)
 redis-apps-test:    ## locks, caches and rate limiters of Redis libraries, under faults
 recovery:           ## leaders killed, cut off and connected again: how long clients wait
-scale-test:         ## fill, restart, replace a node, split, back up and delete (SIZE_GB=5)
+scale-test:         ## fill, restart, replace a node, split, back up (SIZE_GB=5, ONE_SHARD=1)
 compose-test:       ## the docker-compose cluster: as the manual shows it, and under faults
 kubernetes-test:    ## the Kubernetes manifests: their types, and their commands in containers
 

@@ -39,7 +39,7 @@ SUSTAINED = Case(workload="insert", value_bytes=1024, seconds=240)
 ONE_SHARD = ("--shards=1", "--split-size=0", "--split-load=0")
 # These are 8 GB.
 LARGE_SHARD = Case(flags=ONE_SHARD, workload="insert", value_bytes=2500, operations=3_200_000)
-LONE_GETS = Case(workload="get", style="threads", processes=32, callers=1, filled=True)
+LONE_GETS = Case(workload="get", processes=32, callers=1, filled=True)
 IDLE = Case(warm_up=3, seconds=6).with_shards(256)
 QUEUED_JOBS = 1_000_000
 # Each run of these gets a new cluster.
@@ -55,8 +55,8 @@ SHORT = {
         "put_16procs": Case(processes=16, callers=16),
     }.items()},
     "get_32procs": beside_etcd({"get_32procs": LONE_GETS}, " etcd") | {
-        "get_32procs echo": dataclasses.replace(LONE_GETS, store="echo", style="events",
-                                                filled=False)},
+        "get_32procs echo": dataclasses.replace(LONE_GETS, store="echo", filled=False),
+        "get_32procs_sync": dataclasses.replace(LONE_GETS, style="threads")},
     "put_256shards": {"put_16shards": Case(),
                       **beside_etcd({"put_256shards": Case().with_shards(256)}, " etcd")},
 }

@@ -38,11 +38,12 @@ RATES = {
     "put_256shards": "puts on 256 shards, 256 callers",
     "put_16procs": "puts, 16 processes of 16 callers",
     "get_32procs": "gets, 32 processes of one caller",
+    "get_32procs_sync": "gets, 32 processes of one blocking thread",
     "put_3m": "puts on {keys:,} keys, 256 callers",
     "get_3m": "gets on {keys:,} keys, 256 callers",
 }
 # etcd has only unary calls, so one run of it serves both of Flotilla's clients.
-SHARED_ANCHORS = {"unary256": "put256"}
+SHARED_ANCHORS = {"unary256": "put256", "get_32procs_sync": "get_32procs"}
 # By figure: a load, and the one whose rate it is a share of.
 SHARES = {
     "put_256shards_share": ("put_256shards", "put_16shards"),

@@ -1,6 +1,6 @@
 """Fills real nodes with a large data set, and takes it through what an operator does to a cluster.
 
-Usage: make scale-test [SIZE_GB=5]
+Usage: make scale-test [SIZE_GB=5] [ONE_SHARD=1]
 The last line is JSON, and the exit code is 1 if a figure misses its bound. docs/performance.md
 defines the figures.
 """
@@ -21,7 +21,7 @@ from typing import Any
 
 from bench.suite import machine
 from bench.suite.bench_shards import Probe
-from bench.suite.real import give_up_after, require_free
+from bench.suite.real import ONE_SHARD, give_up_after, require_free
 from bench.suite.rounds import conclude
 from chaos.clusters import placement, processes
 from chaos.clusters.local_cluster import LocalCluster, temporary_parent
@@ -136,11 +136,10 @@ class Run:
 
     def split(self) -> None:
         """Waits for the automatic splits, and then splits the largest shard by hand."""
-        limit = self.split_size()
-        self._await_balancer(limit)
+        self._await_balancer()
         largest = max(self.shards(), key=lambda shard: int(shard["bytes"]))
         self._cluster.client.run("shard", "split", largest["shard_id"])
-        self._await_balancer(limit)
+        self._await_balancer()
 
     def replace(self, old: int, new: Node) -> float:
         """A node dies and another takes its replicas. Returns the megabytes per second."""
@@ -155,6 +154,9 @@ class Run:
         self.say(f"node {new.number} has {_metric(new, 'flotilla_storage_bytes') / 1e6:.0f} MB "
                  f"after {seconds:.1f} s")
         return self._keys * ROW_BYTES / 1e6 / seconds
+
+    def scrub(self) -> None:
+        self._cluster.client.run("shard", "scrub", timeout=WAIT_SECONDS_MAX)
 
     def back_up(self) -> None:
         backup = self._folder / "backup"
@@ -187,9 +189,12 @@ class Run:
     def shards(self) -> list[dict[str, Any]]:
         return list(placement.shards_of(self._cluster).values())
 
-    def split_size(self) -> int:
+    def split_size(self) -> float:
+        """The size in effect, where every node has a replica of every shard."""
         settings = json.loads(self._cluster.client.run("cluster", "settings", "--json"))
-        return int(settings["split_size_bytes"])
+        least, most = settings["split_size_bytes"], settings["max_split_size_bytes"]
+        grown = least * 4 ** (len(self.shards()) // 32).bit_length()
+        return float(max(least, min(grown, most)) or math.inf)
 
     def _check(self, command: str, *arguments: str) -> None:
         lost = self._load(command, *arguments)["lost"]
@@ -213,7 +218,7 @@ class Run:
             processes.stop(process)
         return report
 
-    def _await_balancer(self, limit: int) -> None:
+    def _await_balancer(self) -> None:
         """A size includes garbage, so a shard may stay above the limit and never be split."""
         said, said_since = "", time.monotonic()
 
@@ -221,7 +226,7 @@ class Run:
             nonlocal said, said_since
             if text := self._unsettled():
                 return text
-            shards = self.shards()
+            shards, limit = self.shards(), self.split_size()
             large = sum(shard["bytes"] > limit for shard in shards)
             if (text := f"{large} of {len(shards)} shards are above the limit") != said:
                 said, said_since = text, time.monotonic()
@@ -258,9 +263,9 @@ class Run:
         self.peak_memory = max(self.peak_memory, self._phase_peak)
 
 
-def measure(folder: pathlib.Path, size_gb: float) -> dict[str, float]:
+def measure(folder: pathlib.Path, size_gb: float, one_shard: bool = False) -> dict[str, float]:
     *founders, newcomer = plan(folder, 4)
-    with LocalCluster(founders) as cluster:
+    with LocalCluster(founders, (*ONE_SHARD, "--scrub.rate=0") if one_shard else ()) as cluster:
         processes.wait_until(lambda: not placement.unsettled(cluster, cluster.nodes),
                              "the shards settle", pause=0.1)
         run = Run(cluster, folder, round(size_gb * 1e9 / ROW_BYTES))
@@ -277,11 +282,14 @@ def measure(folder: pathlib.Path, size_gb: float) -> dict[str, float]:
             run.read()
         with run.phase("replace"):
             replace_rate = run.replace(founders[-1].number, newcomer)
+        with run.phase("back up"):
+            run.back_up()
+        if one_shard:
+            with run.phase("scrub"):
+                run.scrub()
         with run.phase("split"):
             run.split()
         largest = max(shard["bytes"] for shard in run.shards())
-        with run.phase("back up"):
-            run.back_up()
         with run.phase("verify"):
             run.verify()
         with run.phase("delete half"):
@@ -313,7 +321,7 @@ def main() -> int:
     require_free(LOG_GB + SPACE_PER_GB * size_gb, "TMPDIR or SIZE_GB")
     give_up_after(math.ceil(MINUTES_MAX * max(1, size_gb / SIZE_GB)), "lower SIZE_GB")
     with tempfile.TemporaryDirectory(prefix="flotilla-scale.", dir=temporary_parent()) as folder:
-        figures = measure(pathlib.Path(folder), size_gb)
+        figures = measure(pathlib.Path(folder), size_gb, bool(os.environ.get("ONE_SHARD")))
     return conclude(figures, MINIMA, MAXIMA)
 
 
