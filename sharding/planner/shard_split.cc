@@ -1,6 +1,7 @@
 #include "sharding/planner/shard_split.h"
 
 #include <algorithm>
+#include <cmath>
 #include <cstdint>
 #include <set>
 #include <tuple>
@@ -110,9 +111,10 @@ std::optional<Slot> SplitPoint(const ShardView& shard, SplitBy by) {
   uint64_t below_middle = 0;
   for (const SlotSample& sample : shard.samples)
     below_middle += sample.slot.value < middle ? amount(sample) : 0;
-  // Hashing spreads most data more evenly than a few samples can show.
+  // Hashing spreads most data evenly. A sample of such data stays within three standard deviations.
   const bool seems_even =
-      by == SplitBy::kBytes && 6 * std::min(below_middle, total - below_middle) >= total;
+      by == SplitBy::kBytes &&
+      static_cast<double>(Distance(2 * below_middle, total)) <= 3 * std::sqrt(total);
   if (total == 0 || seems_even) return Slot{static_cast<uint16_t>(middle)};
 
   std::optional<Cut> best;

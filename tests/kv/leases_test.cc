@@ -152,7 +152,7 @@ TEST_F(Leases, FollowersMayGatherRenewalsButNoRevocation) {
   EXPECT_TRUE(may_gather(RenewLease{Grant()}));
   EXPECT_FALSE(may_gather(RevokeLease{Grant()}));
   EXPECT_TRUE(may_gather(BeginTxn()));
-  EXPECT_FALSE(may_gather(FinishTxn()));
+  EXPECT_TRUE(may_gather(FinishTxn()));
 }
 
 TEST_F(Leases, TheEndDeletesOnlyTheKeysThatAreStillAttached) {

@@ -31,14 +31,8 @@ MUTANTS = [
         wrong="A key that hashes anywhere is looked for in the directory's shard.",
         changes=(
             Change("node/replica_table.cc",
-                   "if (shard == kv::kMetadataShard || own.shard.is_none()) continue;\n"
-                   "    if (own.slot_range.Contains(slot)) return replica.get();\n",
-                   "if (own.shard.is_none()) continue;\n"
-                   "    if (own.slot_range.Contains(slot)) {\n"
-                   "      const auto last = running_.rbegin();\n"
-                   "      if (last->first == kv::kMetadataShard) return last->second.get();\n"
-                   "      return replica.get();\n"
-                   "    }\n"),
+                   "    likely = shard;\n",
+                   "    if (Replica* const other = Find(kv::kMetadataShard)) return other;\n"),
         ),
         expected=("not linearizable", "versions", "nodes do not catch up", "directory")),
     Mutant(

@@ -265,22 +265,33 @@ TEST(RaftRead, AFollowersReadsAreBoundedToo) {
   EXPECT_EQ(core->ReadIndex().status().code(), absl::StatusCode::kResourceExhausted);
 }
 
+TEST(RaftRead, ARequestNeedsNoRoundIfItsSenderCompletesTheMajority) {
+  CoreDriver of_three;
+  CoreDriver of_four({.voters = 4});
+  for (CoreDriver* const core : {&of_three, &of_four}) {
+    core->BecomeLeader();
+    core->Receive(2, 1, ReadIndexRequest{77});
+  }
+  EXPECT_THAT(of_three.Settle(), Contains("1->2 read-response term=1 question=1 index=1"));
+  EXPECT_THAT(of_four.Settle(), Not(Contains(HasSubstr("read-response"))));
+}
+
 TEST(RaftRead, DuplicateRequestsAreAnsweredOnce) {
-  CoreDriver core;
+  CoreDriver core({.voters = 3, .learners = 1});
   core.BecomeLeader();
-  core.Receive(2, 1, ReadIndexRequest{77});
-  core.Receive(2, 1, ReadIndexRequest{77});
+  core.Receive(4, 1, ReadIndexRequest{77});
+  core.Receive(4, 1, ReadIndexRequest{77});
   core.Settle();
   core.Receive(3, 1, HeartbeatResponse{1});
-  EXPECT_THAT(core.Settle(), ElementsAre("1->2 read-response term=1 question=1 index=1"));
+  EXPECT_THAT(core.Settle(), ElementsAre("1->4 read-response term=1 question=1 index=1"));
 }
 
 TEST(RaftRead, ARetriedQuestionIsConfirmedByALaterRoundOnly) {
   // etcd#20418 in full: the first answer was lost, entries were committed meanwhile by this leader,
   // the question is asked again, and late acknowledgements of the first round arrive.
-  CoreDriver core;
+  CoreDriver core({.voters = 3, .learners = 1});
   core.BecomeLeader();
-  core.Receive(2, 1, ReadIndexRequest{77});
+  core.Receive(4, 1, ReadIndexRequest{77});
   core.Settle();
   core.Receive(3, 1, HeartbeatResponse{1});
   core.Settle();
@@ -288,12 +299,12 @@ TEST(RaftRead, ARetriedQuestionIsConfirmedByALaterRoundOnly) {
   core.Settle();
   core.Receive(3, 1, Ack(2));
   core.Settle();
-  core.Receive(2, 1, ReadIndexRequest{77});
+  core.Receive(4, 1, ReadIndexRequest{77});
   core.Settle();
   core.Receive(2, 1, HeartbeatResponse{1});  // late
   EXPECT_THAT(core.Settle(), Not(Contains(HasSubstr("read-response"))));
   core.Receive(2, 1, HeartbeatResponse{2});
-  EXPECT_THAT(core.Settle(), Contains("1->2 read-response term=1 question=1 index=2"));
+  EXPECT_THAT(core.Settle(), Contains("1->4 read-response term=1 question=1 index=2"));
 }
 
 TEST(RaftRead, NodeReadIndexToOldLeader) {

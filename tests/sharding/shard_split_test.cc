@@ -38,6 +38,12 @@ TEST(SplitPoint, IsNearestToTheMiddleWhereSamplesLeaveAChoice) {
   EXPECT_EQ(SplitPoint(Shard(0, 99, {Bytes(5, 10), Bytes(40, 10)}), SplitBy::kBytes), Slot{40});
 }
 
+TEST(SplitPoint, TrustsASampleOfBytesOnlyBeyondChance) {
+  EXPECT_EQ(SplitPoint(Shard(0, 99, {Bytes(5, 12), Bytes(6, 4), Bytes(70, 8)}), SplitBy::kBytes),
+            Slot{50});
+  EXPECT_EQ(SplitPoint(Shard(0, 99, {Bytes(5, 23), Bytes(70, 1)}), SplitBy::kBytes), std::nullopt);
+}
+
 TEST(SplitPoint, LooksAtLoadOrAtBytes) {
   const ShardView shard =
       Shard(0, 99, {{Slot{10}, 100, 50}, {Slot{20}, 50, 50}, {Slot{80}, 60, 100}});

@@ -72,11 +72,19 @@ TEST_F(CoreFanOutTest, AScanMergesThePagesOfAllShards) {
   EXPECT_EQ(ScanAll(Scan{.range = {}, .reverse = true, .page_size = 7}), keys_);
 }
 
+TEST_F(CoreFanOutTest, ANodeThatMergesServesAPageInOneRequest) {
+  Fill(100);
+  cluster_.merges_scans = true;
+  const size_t before = cluster_.received().size();
+  EXPECT_THAT(Page(Scan{}).entries, SizeIs(100));
+  EXPECT_EQ(cluster_.received().size() - before, 1);
+}
+
 TEST_F(CoreFanOutTest, AllShardsAreAskedAtTheSameTime) {
   Fill(100);
   const size_t before = cluster_.received().size();
   const MonoTime start = time_.Now();
-  Page(Scan{});
+  Page(Scan{.count_only = true});
   EXPECT_EQ(cluster_.received().size() - before, 4);
   EXPECT_EQ(AskedSince(before).size(), 4);
   EXPECT_LE(time_.Now() - start, 3 * kHop);
@@ -88,7 +96,8 @@ TEST_F(CoreFanOutTest, APageIsAsLargeAsItWasAskedFor) {
   EXPECT_THAT(Page(Scan{.range = {}, .limit = 3}).entries, SizeIs(3));
   const size_t before = cluster_.received().size();
   Page(Scan{});
-  for (size_t i = before; i < cluster_.received().size(); ++i) {
+  EXPECT_EQ(std::get<Scan>(cluster_.received()[before].operation).page_size, 1000);
+  for (size_t i = before + 1; i < cluster_.received().size(); ++i) {
     const auto& part = std::get<Scan>(cluster_.received()[i].operation);
     EXPECT_EQ(part.page_size, 375) << "half again as much as its share";
     EXPECT_EQ(part.page_bytes, (1 << 20) / 4 * 3 / 2);

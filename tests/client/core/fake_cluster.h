@@ -94,6 +94,7 @@ class FakeCluster final : public KvChannel {
   void Split(ShardId shard, sharding::Slot at, ShardId child);
   // Of a page of a scan that a shard answers.
   size_t max_page_rows = 1000;
+  bool merges_scans = false;  // as nodes do from release 0.4 on
   // What a node says instead of serving, where it says anything, and of the map.
   std::function<std::optional<ServerError>(const Received&)> refuse;
   std::function<void(const std::string& endpoint, ShardMap& map)> misinform;

@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "sharding/slot.h"
+#include "sharding/slot_cover.h"
 #include "tests/client/core/fake_cluster.h"
 
 namespace flotilla::client {
@@ -64,14 +65,18 @@ BatchGetResult FakeCluster::ExecuteBatchGet(const BatchGet& get) const {
 
 ShardPage FakeCluster::ExecuteScan(const Scan& scan, const sharding::SlotRange& slot_range) const {
   std::vector<std::string> keys;
+  const bool merges = merges_scans && !scan.merge_slots.empty();
   for (const auto& [key, value] : rows_) {
     const sharding::Slot slot = sharding::SlotOf(key);
     const bool wanted = !scan.slots.has_value() || scan.slots->Contains(slot);
-    if (InRange(scan.range, key) && slot_range.Contains(slot) && wanted) keys.push_back(key);
+    if (InRange(scan.range, key) && (merges ? AnyContains(scan.merge_slots, {slot, slot})
+                                            : slot_range.Contains(slot) && wanted))
+      keys.push_back(key);
   }
   if (scan.reverse) std::reverse(keys.begin(), keys.end());
   ShardPage page;
   page.slot_range = slot_range;
+  if (merges) page.merged_slots = scan.merge_slots;
   size_t most = max_page_rows;
   if (scan.page_size != 0 && !scan.count_only) most = std::min<size_t>(most, scan.page_size);
   if (keys.size() > most) {
