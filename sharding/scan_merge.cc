@@ -48,6 +48,13 @@ void ScanMerge::Take(const SlotRange& slots, const ScanBounds& asked, ShardPage 
   // Of a count that is of other slots as well nobody can tell how much is of these.
   if (count_only_ && taken.slot_ranges != std::vector<SlotRange>{*slot_range})
     taken.slot_ranges.clear();
+  for (ScanRow& row : std::exchange(taken.page.rows, {})) {
+    if (!IsOf(taken.slot_ranges, row.key)) continue;
+    held_bytes_ += row.key.size() + row.value.size();
+    rows_.push_back(std::move(row));
+  }
+  // Every shard returns at least one row, however large.
+  if (held_bytes_ / 2 > limits_.bytes) Cut();
   pages_.push_back(std::move(taken));
   if (count_only_) DropOtherCounts();
 }
@@ -73,38 +80,29 @@ bool ScanMerge::IsInRange(const std::string& key) const {
 
 ScanMerge::Page ScanMerge::Merge() {
   FLOTILLA_CHECK(Missing().empty());
-  Page merged;
+  Cut();
+  Page merged{.rows = std::move(rows_)};
   if (ends_early_) merged.resume_key = Bound();
   for (const Taken& taken : pages_) merged.count += taken.page.count;
-  merged.rows = AllRows();
-  // They are one page at most: sorting them is as good as merging the shards' orders.
-  std::sort(merged.rows.begin(), merged.rows.end(), [this](const ScanRow& a, const ScanRow& b) {
-    return range_.reverse ? b.key < a.key : a.key < b.key;
-  });
-  Cut(merged);
   return merged;
 }
 
-std::vector<ScanRow> ScanMerge::AllRows() {
-  std::vector<ScanRow> rows;
-  for (Taken& taken : pages_) {
-    for (ScanRow& row : taken.page.rows) {
-      if (IsInRange(row.key) && IsOf(taken.slot_ranges, row.key)) rows.push_back(std::move(row));
-    }
-  }
-  return rows;
-}
-
-void ScanMerge::Cut(Page& page) const {
-  uint64_t bytes = 0;
+void ScanMerge::Cut() {
+  std::erase_if(rows_, [this](const ScanRow& row) { return !IsInRange(row.key); });
+  // They are a few pages at most: sorting them is as good as merging the shards' orders.
+  std::sort(rows_.begin(), rows_.end(), [this](const ScanRow& a, const ScanRow& b) {
+    return range_.reverse ? b.key < a.key : a.key < b.key;
+  });
+  held_bytes_ = 0;
   size_t fit = 0;
-  while (fit < page.rows.size() && fit < limits_.rows && (fit == 0 || bytes < limits_.bytes)) {
-    bytes += page.rows[fit].key.size() + page.rows[fit].value.size();
+  while (fit < rows_.size() && fit < limits_.rows && (fit == 0 || held_bytes_ < limits_.bytes)) {
+    held_bytes_ += rows_[fit].key.size() + rows_[fit].value.size();
     ++fit;
   }
-  if (fit == page.rows.size()) return;
-  page.resume_key = range_.reverse ? page.rows[fit - 1].key : page.rows[fit].key;
-  page.rows.resize(fit);
+  if (fit == rows_.size()) return;
+  ends_early_ = true;
+  Bound() = range_.reverse ? rows_[fit - 1].key : rows_[fit].key;
+  rows_.resize(fit);
 }
 
 }  // namespace flotilla::sharding

@@ -81,6 +81,8 @@ class ScanMerge {
   // The answer to a question for the keys of `slots` in `asked`, a range() of before.
   void Take(const SlotRange& slots, const ScanBounds& asked, ShardPage page);
 
+  // The size of the rows that it keeps: about two pages at most.
+  uint64_t held_bytes() const { return held_bytes_; }
   // Once nothing is missing.
   Page Merge();
 
@@ -97,8 +99,8 @@ class ScanMerge {
   bool IsInRange(const std::string& key) const;
   // A count cannot be cut: of those that went too far nothing is kept.
   void DropOtherCounts();
-  std::vector<ScanRow> AllRows();
-  void Cut(Page& page) const;
+  // Sorts the rows, and ends the range where they fill a page.
+  void Cut();
 
   const bool count_only_;
   const PageLimits limits_;
@@ -106,7 +108,9 @@ class ScanMerge {
   bool ends_early_ = false;  // not at the end of the range
   const SlotCover without_keys_;
   SlotCover cover_;
-  std::vector<Taken> pages_;
+  std::vector<Taken> pages_;  // without their rows
+  std::vector<ScanRow> rows_;
+  uint64_t held_bytes_ = 0;
 };
 
 }  // namespace flotilla::sharding

@@ -158,6 +158,20 @@ void Resume(ScanBounds& range, const std::string& key) {
   (range.reverse ? range.to : range.from) = key;
 }
 
+TEST(ScanMergeMemory, ALargeRowOfEveryShardIsNotKept) {
+  ScanMerge merge({}, /*count_only=*/false, {.bytes = 1000});
+  for (int i = 199; i >= 100; --i) {
+    const std::string key = std::to_string(i);
+    const SlotRange shard{SlotOf(key), SlotOf(key)};
+    merge.Take(shard, {}, {.slot_range = shard, .rows = {{key, std::string(900, 'v')}}});
+    EXPECT_LE(merge.held_bytes(), 2000U);
+  }
+  merge.Take({}, {}, {});
+  const ScanMerge::Page page = merge.Merge();
+  EXPECT_EQ(page.rows.size(), 2U);
+  EXPECT_EQ(page.resume_key, "102");
+}
+
 TEST(ScanMerge, GivesWhatASortedMapGives) {
   for (uint64_t seed = 1; seed <= 300; ++seed) {
     World world(seed);

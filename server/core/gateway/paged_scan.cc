@@ -151,6 +151,7 @@ void PagedScan::TakeShardPage(const SlotRange& slots, v1::ScanResponse& answer) 
   page.count = answer.count();
   if (!answer.resume_key().empty()) page.resume_key = std::move(*answer.mutable_resume_key());
   merge_->Take(slots, asked_range_, std::move(page));
+  account().Release(account().held() - std::min(account().held(), merge_->held_bytes()));
   const uint64_t lag = answers_ == 0 ? 0 : state_->lag_ms();
   // Of the states of several shards, only the largest lag is meaningful for the merged page.
   if (answers_++ == 0) *state_ = answer.state();

@@ -37,7 +37,7 @@ class PagedScan : public AnswerSink,
   void ReadPage(const v1::ScanRequest& request, CallInfo call);
 
  private:
-  // `result` holds the page or an error. The bytes that the shards sent stay on account().
+  // `result` holds the page or an error. The bytes of its rows stay on account().
   virtual void OnPage(v1::PipelineResult result) = 0;
 
   std::vector<sharding::SlotRange> MissingSlots() final { return merge_->Missing(); }

@@ -181,6 +181,7 @@ class SnapshotPage final : public std::enable_shared_from_this<SnapshotPage>, pr
       page.rows.push_back(ConvertRow<sharding::ScanRow>(*row, row->expire_unix_ms));
     }
     merge_.Take(slots, range, std::move(page));
+    account_.Release(account_.held() - merge_.held_bytes());
     milestones_ = reply.milestones;
   }
 
