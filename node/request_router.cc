@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <map>
+#include <span>
 #include <utility>
 
 #include "base/check.h"
@@ -74,7 +75,9 @@ void RequestRouter::Read(ReadRequest request, ReadDone done) {
   if (!refusal.has_value()) refusal = context_.RefuseIfTooNew(request.read);
   std::optional<RequestBudget::Permit> permit;
   if (!refusal.has_value()) {
-    permit = AcquirePermit(request.context, kv::BytesOf(request.read));
+    const auto* const page = std::get_if<kv::ScanPage>(&request.read.operation);
+    const size_t slot_bytes = page == nullptr ? 0 : std::span(page->merge_slots).size_bytes();
+    permit = AcquirePermit(request.context, kv::BytesOf(request.read) + slot_bytes);
     if (!permit.has_value()) refusal = TooManyPending();
   }
   if (refusal.has_value()) {

@@ -141,8 +141,8 @@ bool Replica::HasPeriodicWork() const {
   return !shared_.phase.is_running() || !HasLeader() || !apply_queue_.empty() ||
          shared_.phase.is_applying() || requests_.pending_writes() > 0 ||
          !requests_.reads().IsIdle() || !state.txns.empty() || state.expiry.HasDeadlines() ||
-         state.sweep_from.has_value() || splitter_.is_preparing() || sender_.IsDelivering() ||
-         shared_.engine_stats.write_limit > 0;
+         state.sweep_from.has_value() || splitter_.is_preparing() || scrubber_.IsScrubbing() ||
+         sender_.IsDelivering() || shared_.engine_stats.write_limit > 0;
 }
 
 void Replica::OnSnapshotAnswer(const SnapshotAnswer& answer) {
@@ -170,6 +170,7 @@ absl::StatusOr<ScrubProgress> Replica::Scrub(LogIndex after) {
   if (shared_.context.LacksSpace()) {
     return absl::ResourceExhaustedError("the disk of the shard's leader is full");
   }
+  shared_.RequestTurn();
   return scrubber_.Request(after.is_none() ? std::max(shared_.core.commit(), LogIndex(1)) : after);
 }
 

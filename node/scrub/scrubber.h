@@ -60,6 +60,7 @@ class Scrubber {
 
   // May discard the replica.
   void Tick();
+  bool IsScrubbing() const { return leader_ && leader_->pass.has_value(); }
   // As Node::Scrub. Precondition: this replica leads.
   ScrubProgress Request(LogIndex after);
   // Takes the rows as of an applied kv::DigestPage.

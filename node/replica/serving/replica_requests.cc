@@ -95,7 +95,7 @@ void ReplicaRequests::Write(PendingWrite write, kv::LazyCommand& command) {
       refusal = DiskFull();
     } else if (context_.log.Status().overloaded) {
       refusal = Overloaded("the log's disk is behind");
-    } else if (shared_.engine_stats.stalled && writes_.pending().has_waiting()) {
+    } else if (writes_.IsBackedUp()) {
       refusal = Overloaded("the storage engine is behind with its compactions");
     }
     const bool is_overloaded = refusal.has_value() && refusal->reason == Reason::kOverloaded;

@@ -67,6 +67,11 @@ void ReplicaWrites::Tick() {
   }
 }
 
+bool ReplicaWrites::IsBackedUp() const {
+  if (shared_.engine_stats.stalled) return writes_.has_waiting();
+  return writes_.waiting_bytes() > throttle_.BytesPerSecond(context_.options.max_entry_bytes);
+}
+
 void ReplicaWrites::OnWriteLimit(const WriteLimit& limit) {
   if (!shared_.core.configuration().IsVoter(limit.from.replica)) return;
   throttle_.OnFollowerLimit(limit.from.node, limit.bytes_per_second);
@@ -87,9 +92,7 @@ void ReplicaWrites::ProposeInRound() {
   const bool joins = context_.pacing.write_rounds.MayJoin(shared_.shard);
   const bool full = writes_.waiting_bytes() >= context_.options.max_entry_bytes;
   if (!joins && !full) return;
-  const size_t waiting_bytes = writes_.waiting_bytes();
   ProposeWaiting();
-  throttle_.OnProposed(waiting_bytes - writes_.waiting_bytes());
   if (joins && writes_.in_flight() > 0) context_.pacing.write_rounds.Await(shared_.shard);
 }
 
@@ -98,7 +101,8 @@ void ReplicaWrites::ProposeWaiting() {
   FLOTILLA_CHECK(!shared_.phase.holds_snapshot());
   const MonoTime now = shared_.Now();
   const WallTime log_time = context_.env.clock.WallNow();
-  while (writes_.has_waiting()) {
+  while (writes_.has_waiting() && throttle_.MayPropose()) {
+    const size_t waiting_bytes = writes_.waiting_bytes();
     const std::optional<kv::Elapsed> logged = ElapsedToLog(now, log_time);
     // Each tick of the node brings another try.
     if (!logged.has_value()) return;
@@ -113,6 +117,7 @@ void ReplicaWrites::ProposeWaiting() {
       writes_.ReturnBatch(std::move(batch));
       return;
     }
+    throttle_.OnProposed(waiting_bytes - writes_.waiting_bytes());
     clock_.OnProposed(clock_.ElapsedAt(now));
     context_.metrics.entries_proposed.Add();
     context_.metrics.commands_proposed.Add(batch.size());

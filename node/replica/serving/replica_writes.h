@@ -28,6 +28,8 @@ class ReplicaWrites {
   void ProposeOrForward();
 
   void Tick();
+  // Whether compactions would keep another write waiting for long.
+  bool IsBackedUp() const;
   void OnWriteLimit(const WriteLimit& limit);
   void OnAppended(const std::vector<raft::Entry>& entries);
   void OnSnapshotInstalled(LogIndex index);

@@ -72,6 +72,11 @@ bool WriteThrottle::MayPropose() {
   return false;
 }
 
+uint64_t WriteThrottle::BytesPerSecond(uint64_t proposal_bytes) const {
+  if (allowed_rate_ == 0) return UINT64_MAX;
+  return std::max(static_cast<uint64_t>(allowed_rate_), proposal_bytes * (1s / kLongestPause));
+}
+
 void WriteThrottle::OnProposed(uint64_t bytes) {
   bytes_since_tick_ += bytes;
   if (allowed_rate_ == 0) return;

@@ -34,6 +34,8 @@ class WriteThrottle {
   void Tick(uint64_t own_limit, size_t voters);
   bool MayPropose();
   void OnProposed(uint64_t bytes);
+  // How much passes at most, in proposals of this size.
+  uint64_t BytesPerSecond(uint64_t proposal_bytes) const;
 
  private:
   struct FollowerLimit {
