@@ -92,4 +92,5 @@ def aged_queue(jobs: int, say: Callable[[str], None]) -> Report:
         costs = [cost_of(range(100))]
         costs += [cost_of(range(100 + part * tenth, 100 + (part + 1) * tenth))
                   for part in range(10)]
-        return {"first_us": costs[0], "last_us": costs[-1], "other_work": others.share()}
+        other_work = others.share()
+    return {"first_us": costs[0], "last_us": costs[-1], "other_work": other_work}

@@ -56,10 +56,19 @@ TEST(ClusterVersion, EachKindNeedsTheVersionOfTheFirstReleaseThatHadIt) {
     // These two exist only within a batch.
     if (kind == 24) command = EncodeCommand({.operation = Batch{{SetValue{"k", "v"}}}});
     if (kind == 25) command = EncodeCommand({.operation = Batch{{ReadKey{"k"}}}});
+    // The version of a transaction depends on its body.
+    if (kind == 36) command = EncodeCommand({.operation = BeginTxn()});
+    if (kind == 37) command = EncodeCommand({.operation = PrepareTxn()});
     const uint32_t version = kind <= 21 ? 2 : kind <= 44 ? 3 : 4;
     EXPECT_EQ(VersionNeededBy(command), version) << kind;
     EXPECT_EQ(VersionNeededBy(command, 2), version) << kind;
   }
+}
+
+TEST(ClusterVersion, ASharedCommitNeedsVersion4) {
+  const TxnBody body{.shares = std::vector<uint32_t>{0, 0}};
+  EXPECT_EQ(NeededBy(BeginTxn{body}), 4);
+  EXPECT_EQ(NeededBy(PrepareTxn{.body = body}), 4);
 }
 
 TEST(ClusterVersion, AVersionHasTheRequestsOfAllEarlierOnes) {

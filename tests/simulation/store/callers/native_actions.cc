@@ -263,7 +263,7 @@ void ReadKeys(Caller& caller, bool is_snapshot, bool is_stale) {
         if (is_stale) {
           AddStaleRows(*request, rows, result.get().state().lag_ms() + batch.state().lag_ms());
         } else if (is_snapshot) {
-          request->Add(SeeRows(rows));
+          request->AddAtomic(SeeRows(rows), {});
         } else {
           AddForEachSlot(*request, rows);
         }

@@ -162,7 +162,13 @@ class CallChecker {
         for (size_t step = 0; step < chains_[next.chain + 1].steps.size(); ++step)
           Extend(steps, {next.chain + 1, step}, commit, found);
       }
-      for (size_t i = 0; i < open_.size() && chain.batch != 0; ++i) {
+      // Calls with unknown outcomes fit in any order, so only their number bounds the search.
+      const size_t unknown =
+          std::ranges::count_if(steps, [this](StepId one) { return !IsDone(one.chain); });
+      const bool has_room = std::max<size_t>(unknown, 1) < timeline_[commit].shares;
+      for (size_t i = 0; i < open_.size() && chain.batch != 0 && has_room &&
+                         chain.context.answered.time >= sharers_answered_since_;
+           ++i) {
         if (MayJoin(steps, open_[i])) Extend(steps, {open_[i], 0}, commit, found);
       }
     }
@@ -183,7 +189,8 @@ class CallChecker {
     const Chain& chain = chains_[index];
     if (chain.writable.empty() || (commit.changes.empty() && !IsDone(index))) return false;
     // The other calls of its batch may have written the other keys.
-    return chain.batch != 0 || std::ranges::all_of(commit.changes, [&chain](const auto& change) {
+    return (chain.batch != 0 && commit.shares > 1) ||
+           std::ranges::all_of(commit.changes, [&chain](const auto& change) {
              return IsLeaseName(change.first) || chain.writable.contains(change.first);
            });
   }
@@ -191,10 +198,16 @@ class CallChecker {
   std::string AssignCommit(size_t commit) {
     std::vector<Explanation> found;
     Explanation steps;
-    for (const size_t chain : open_) {
-      if (!MayHaveMade(chain, timeline_[commit])) continue;
-      for (size_t step = 0; step < chains_[chain].steps.size(); ++step)
-        Extend(steps, {chain, step}, commit, found);
+    // Calls with unknown outcomes stay open for ever, but hardly ever share so late a commit.
+    for (const Duration since :
+         {timeline_[commit].time - std::chrono::seconds(1), Duration::min()}) {
+      sharers_answered_since_ = since;
+      for (const size_t chain : open_) {
+        if (!MayHaveMade(chain, timeline_[commit])) continue;
+        for (size_t step = 0; step < chains_[chain].steps.size(); ++step)
+          Extend(steps, {chain, step}, commit, found);
+      }
+      if (!found.empty()) break;
     }
     // A commit without changes has created a key and deleted it again. It needs no explanation.
     Assignments next = timeline_[commit].changes.empty() ? assignments_ : Assignments();
@@ -267,6 +280,7 @@ class CallChecker {
   std::vector<NumberRange> counts_;  // what each chain may have counted
   std::vector<size_t> open_;         // the chains that may happen at the present position
   std::vector<bool> needs_no_commit_ = std::vector<bool>(chains_.size());
+  Duration sharers_answered_since_{};
   Assignments assignments_{Assignments::value_type()};
 };
 

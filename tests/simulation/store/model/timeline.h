@@ -85,6 +85,7 @@ struct Commit {
   Duration time{};
   Duration finished{};  // when it had reached the rows of all its shards
   std::vector<ShardTime> shards;
+  size_t shares = SIZE_MAX;  // how many calls may have written in it
   std::map<std::string, KeyState> changes;
   // Only the history for watches stores the version of a deletion, so it may be a range.
   std::map<std::string, NumberRange> deleted_versions;

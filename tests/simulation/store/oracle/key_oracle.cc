@@ -101,6 +101,14 @@ bool IsKeptAlive(const kv::TxnState& txns, const std::string& key, const StoredK
          std::ranges::any_of(txns.hold->ranges, covers);
 }
 
+// The log does not say how many scripts share a commit within a slot.
+size_t SharesOf(const ReplayedStep& step) {
+  const auto* const begin = std::get_if<kv::BeginTxn>(&step.command.operation);
+  if (begin == nullptr) return 1;
+  if (begin->body.shares.has_value()) return begin->body.shares->size();
+  return begin->body.Slots().size() == 1 ? SIZE_MAX : 1;
+}
+
 ShardTime TimeOfStep(const ReplayedStep& step, const sharding::SlotRange& slots) {
   return {slots, static_cast<int64_t>(step.after.expiry.clock_ms),
           step.log_time.time_since_epoch() / std::chrono::milliseconds(1)};
@@ -172,8 +180,10 @@ void KeyOracle::OnStep(const ReplayedStep& step) {
 
   std::optional<size_t> commit = txn == nullptr ? std::nullopt : txn->commit;
   const bool is_call = kv::RoleOf(step.command.operation) == kv::Role::kData;
-  const Commit own{
-      .is_expiry = is_reap, .time = now, .shards = {TimeOfStep(step, step.slot_range)}};
+  const Commit own{.is_expiry = is_reap,
+                   .time = now,
+                   .shards = {TimeOfStep(step, step.slot_range)},
+                   .shares = SharesOf(step)};
   if (is_call ? !changes.empty() || step.after.revision > step.before.revision
               : is_reap && !changes.empty())
     commit = timeline_.Add(own);
@@ -192,6 +202,7 @@ KeyOracle::Transaction* KeyOracle::FollowTransactions(const ReplayedStep& step) 
     if (step.before.txns.FindPart(part->id) != nullptr) continue;
     Transaction& txn = transactions_[part->id];
     if (txn.shards.empty()) txn.origin.prepared = commands_;
+    txn.shares = std::max(txn.shares, SharesOf(step));
     txn.shards.push_back(TimeOfStep(step, part->prepared.slots));
   }
   const kv::Operation& operation = step.command.operation;
@@ -206,7 +217,8 @@ KeyOracle::Transaction* KeyOracle::FollowTransactions(const ReplayedStep& step) 
   if (record != nullptr && record->is_committed() && !txn.commit.has_value()) {
     txn.origin.decided = commands_;
     txn.origin.decided_at = run_.world.now();
-    txn.commit = timeline_.Add({.time = run_.world.now(), .shards = txn.shards});
+    txn.commit =
+        timeline_.Add({.time = run_.world.now(), .shards = txn.shards, .shares = txn.shares});
   }
   return &txn;
 }

@@ -44,6 +44,7 @@ class KeyOracle {
   struct Transaction {
     ChangeHistory::Origin origin;
     std::vector<ShardTime> shards;
+    size_t shares = 1;
     std::optional<size_t> commit;
     Events recorded;
   };
