@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <span>
 
 #include "flotilla/v1/kv.pb.h"
 #include "tests/simulation/store/model/native_model.h"
@@ -21,15 +22,20 @@ std::function<void(Caller&)> InCrowd(std::function<void(Caller&)> action) {
     const std::vector<std::string> keys =
         (crosses ? caller.DrawAcrossSlots() : caller.DrawInSlot()).keys();
     const auto outcomes = std::make_shared<std::vector<bool>>();
-    while (caller.crowd.size() < 4)
+    // The checker tries every order of the calls in a commit, so crowds must not add up.
+    const bool is_first = !std::exchange(caller.context.has_crowd, true);
+    const size_t size = is_first ? 4 : 1;
+    while (caller.crowd.size() < size)
       caller.crowd.push_back(std::make_shared<Caller>(Caller{caller.context}));
-    for (const std::shared_ptr<Caller>& one : caller.crowd) {
+    for (const std::shared_ptr<Caller>& one : std::span(caller.crowd).first(size)) {
       one->endpoint = caller.endpoint;
       one->hurries = caller.hurries;
       one->common_keys = keys;
-      one->done = [&caller, outcomes](bool is_served) {
+      one->done = [&caller, outcomes, is_first, size](bool is_served) {
         outcomes->push_back(is_served);
-        if (outcomes->size() == caller.crowd.size()) caller.done(std::ranges::min(*outcomes));
+        if (outcomes->size() < size) return;
+        if (is_first) caller.context.has_crowd = false;
+        caller.done(std::ranges::min(*outcomes));
       };
       action(*one);
     }

@@ -166,9 +166,7 @@ class CallChecker {
       const size_t unknown =
           std::ranges::count_if(steps, [this](StepId one) { return !IsDone(one.chain); });
       const bool has_room = std::max<size_t>(unknown, 1) < timeline_[commit].shares;
-      for (size_t i = 0; i < open_.size() && chain.batch != 0 && has_room &&
-                         chain.context.answered.time >= sharers_answered_since_;
-           ++i) {
+      for (size_t i = 0; i < open_.size() && chain.batch != 0 && has_room; ++i) {
         if (MayJoin(steps, open_[i])) Extend(steps, {open_[i], 0}, commit, found);
       }
     }
@@ -198,16 +196,10 @@ class CallChecker {
   std::string AssignCommit(size_t commit) {
     std::vector<Explanation> found;
     Explanation steps;
-    // Calls with unknown outcomes stay open for ever, but hardly ever share so late a commit.
-    for (const Duration since :
-         {timeline_[commit].time - std::chrono::seconds(1), Duration::min()}) {
-      sharers_answered_since_ = since;
-      for (const size_t chain : open_) {
-        if (!MayHaveMade(chain, timeline_[commit])) continue;
-        for (size_t step = 0; step < chains_[chain].steps.size(); ++step)
-          Extend(steps, {chain, step}, commit, found);
-      }
-      if (!found.empty()) break;
+    for (const size_t chain : open_) {
+      if (!MayHaveMade(chain, timeline_[commit])) continue;
+      for (size_t step = 0; step < chains_[chain].steps.size(); ++step)
+        Extend(steps, {chain, step}, commit, found);
     }
     // A commit without changes has created a key and deleted it again. It needs no explanation.
     Assignments next = timeline_[commit].changes.empty() ? assignments_ : Assignments();
@@ -280,7 +272,6 @@ class CallChecker {
   std::vector<NumberRange> counts_;  // what each chain may have counted
   std::vector<size_t> open_;         // the chains that may happen at the present position
   std::vector<bool> needs_no_commit_ = std::vector<bool>(chains_.size());
-  Duration sharers_answered_since_{};
   Assignments assignments_{Assignments::value_type()};
 };
 
