@@ -170,8 +170,12 @@ absl::StatusOr<ScrubProgress> Replica::Scrub(LogIndex after) {
   if (shared_.context.LacksSpace()) {
     return absl::ResourceExhaustedError("the disk of the shard's leader is full");
   }
-  shared_.RequestTurn();
-  return scrubber_.Request(after.is_none() ? std::max(shared_.core.commit(), LogIndex(1)) : after);
+  const bool was_scrubbing = scrubber_.IsScrubbing();
+  const ScrubProgress progress =
+      scrubber_.Request(after.is_none() ? std::max(shared_.core.commit(), LogIndex(1)) : after);
+  // An idle replica would begin the pass late.
+  if (!was_scrubbing && scrubber_.IsScrubbing()) shared_.RequestTurn();
+  return progress;
 }
 
 void Replica::Tick() {
