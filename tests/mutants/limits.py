@@ -6,9 +6,9 @@ MUTANTS = [
     mutant("full_page_loses_a_row",
            "A page that is full of bytes goes on behind the first row that had no place.",
            "sharding/scan_merge.cc",
-           "  page.resume_key = range_.reverse ? page.rows[fit - 1].key : page.rows[fit].key;\n",
-           "  page.resume_key = range_.reverse ? page.rows[fit - 1].key : page.rows[fit].key;\n"
-           "  if (bytes >= limits_.bytes && !range_.reverse) *page.resume_key += '\\0';\n"),
+           "  Bound() = range_.reverse ? rows_[fit - 1].key : rows_[fit].key;\n",
+           "  Bound() = range_.reverse ? rows_[fit - 1].key : rows_[fit].key;\n"
+           "  if (held_bytes_ >= limits_.bytes && !range_.reverse) Bound() += '\\0';\n"),
     mutant("sessions_are_as_old_as_the_shard_after_a_restart",
            "A replica that was opened again does not know when its sessions were used last.",
            "kv/sessions/sessions.cc",

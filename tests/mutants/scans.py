@@ -26,8 +26,8 @@ MUTANTS = [
         wrong="A merged page has rows from behind its end; the next one has them again.",
         changes=(
             Change("sharding/scan_merge.cc",
-                   "if (IsInRange(row.key) && IsOf(taken.slot_ranges, row.key))",
-                   "if (!row.key.empty() && IsOf(taken.slot_ranges, row.key))"),
+                   "return !IsInRange(row.key);",
+                   "return row.key.empty() && !IsInRange(row.key);"),
         ),
         expected=("does not stay in order or range", "not linearizable")),
     Mutant(
@@ -35,8 +35,8 @@ MUTANTS = [
         wrong="A page from the top down that was cut goes on below the first key left out.",
         changes=(
             Change("sharding/scan_merge.cc",
-                   "range_.reverse ? page.rows[fit - 1].key : page.rows[fit].key;",
-                   "page.rows[fit].key;"),
+                   "range_.reverse ? rows_[fit - 1].key : rows_[fit].key;",
+                   "rows_[fit].key;"),
         ),
         expected=("not linearizable",)),
 ]
