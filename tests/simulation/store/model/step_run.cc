@@ -19,14 +19,14 @@ NumberRange Minus(int64_t a, NumberRange b) { return {a - b.max, a - b.min}; }
 
 bool StepRun::Run(const Step& step, const StepContext& context) {
   context_ = &context;
-  std::vector<std::pair<Entry*, uint64_t>> deleted;
-  for (auto& [name, entry] : entries_) {
-    if (!entry.key.has_value()) deleted.emplace_back(&entry, entry.deleted_version);
+  std::vector<std::pair<std::string, uint64_t>> deleted;
+  for (const auto& [name, entry] : entries_) {
+    if (!entry.key.has_value()) deleted.emplace_back(name, entry.deleted_version);
   }
   step(*this);
   // A share of a commit that creates a key and deletes it again leaves no trace.
-  for (const auto& [entry, version] : deleted) {
-    if (!entry->key.has_value()) entry->deleted_version = version;
+  for (const auto& [name, version] : deleted) {
+    if (Entry& entry = entries_.at(name); !entry.key.has_value()) entry.deleted_version = version;
   }
   return std::exchange(has_written_, false);
 }
