@@ -69,10 +69,12 @@ def _with_costs(case: Case, target: targets.Target, flush: bool = False) -> Repo
         return {"syncs": target.log_syncs(), "bytes_written": machine.bytes_written()}
 
     before = counters()
-    report = _load(case, target, [f"--server-pids={','.join(map(str, target.pids))}"])
-    # Two nodes of three would go on answering.
-    if not all(map(processes.identity, target.pids)):
-        raise RuntimeError(f"a server has ended: {case}")
+    try:
+        report = _load(case, target, [f"--server-pids={','.join(map(str, target.pids))}"])
+    finally:
+        # Two nodes of three may go on answering. If the load has failed, this is the cause.
+        if not all(map(processes.identity, target.pids)):
+            raise RuntimeError(f"a server has ended: {case}")
     if flush:
         os.sync()
     for name, after in counters().items():
