@@ -107,8 +107,8 @@ absl::StatusOr<CollectedIntents> CollectIntents(std::span<const std::string_view
   return collected;
 }
 
-absl::Status RecordChangesOf(const TxnPart& part, const CommandScope& scope) {
-  FLOTILLA_ASSIGN_OR_RETURN(const std::vector<Intent> intents, LoadIntents(scope.rows, part));
+absl::Status RecordChangesOf(const TxnPart& part, const TxnRows& txns, const CommandScope& scope) {
+  FLOTILLA_ASSIGN_OR_RETURN(const std::vector<Intent> intents, txns.IntentsOf(part, scope.rows));
   scope.budget.Spend(part.bytes);
   KeyRows keys(scope);
   RecordedKeys recorded;
@@ -119,8 +119,8 @@ absl::Status RecordChangesOf(const TxnPart& part, const CommandScope& scope) {
   return absl::OkStatus();
 }
 
-absl::Status ApplyIntents(const TxnPart& part, const CommandScope& scope) {
-  FLOTILLA_ASSIGN_OR_RETURN(std::vector<Intent> intents, LoadIntents(scope.rows, part));
+absl::Status ApplyIntents(const TxnPart& part, const TxnRows& txns, const CommandScope& scope) {
+  FLOTILLA_ASSIGN_OR_RETURN(std::vector<Intent> intents, txns.IntentsOf(part, scope.rows));
   scope.budget.Spend(part.bytes);
   KeyRows keys(scope);
   RecordedKeys recorded;

@@ -30,8 +30,8 @@ absl::StatusOr<CollectedIntents> CollectIntents(std::span<const std::string_view
 
 // Both act on those of the part's intents whose keys the shard still owns. ApplyIntents also
 // records their changes, unless the part is recorded already.
-absl::Status RecordChangesOf(const TxnPart& part, const CommandScope& scope);
-absl::Status ApplyIntents(const TxnPart& part, const CommandScope& scope);
+absl::Status RecordChangesOf(const TxnPart& part, const TxnRows& txns, const CommandScope& scope);
+absl::Status ApplyIntents(const TxnPart& part, const TxnRows& txns, const CommandScope& scope);
 
 }  // namespace flotilla::kv
 

@@ -168,6 +168,7 @@ absl::Status KvStateMachine::Apply(const storage::StateReader& state,
     if (result.page_to_digest || result.view_to_pin || applied_.StandsAtSplit()) break;
   }
   lease_cache_.Update(*batch);
+  sessions_.EndBatch(rows);
   txns_.EndBatch(rows);
   rows.Put(AppliedRowKey(), EncodeAppliedRow(applied_));
   if (newborn) rows.Put(ShardRowKey(), EncodeShardRow(applied_));

@@ -100,7 +100,7 @@ absl::StatusOr<CommandResult> TxnSteps::Prepare(TxnId id, const TxnBody& body,
   if (id.number == 0) id.number = part.number;
   part.id = id;
   part.prepared = {slots, Here()};
-  rows_.AddPart(std::move(part), prepared.intents, scope.rows);
+  rows_.AddPart(std::move(part), std::move(prepared.intents));
   prepared.result.votes.front().id = id;
   prepared.result.votes.front().position = Here();
   return std::move(prepared.result);
@@ -179,7 +179,7 @@ absl::StatusOr<CommandResult> TxnSteps::Run(const RecordIntents& record,
   if (found == nullptr || found->is_recorded()) return CommandResult();
   TxnPart part = *found;
   part.recorded_after = scope.revision;
-  FLOTILLA_RETURN_IF_ERROR(RecordChangesOf(part, scope));
+  FLOTILLA_RETURN_IF_ERROR(RecordChangesOf(part, rows_, scope));
   part.recorded_through = scope.revision;
   FLOTILLA_RETURN_IF_ERROR(SetOutcomeOfChanges(scope, part, Change::Outcome::kUndecided));
   rows_.ReplacePart(std::move(part), scope.rows);
@@ -191,7 +191,8 @@ absl::Status TxnSteps::Settle(const TxnId& id, const LogPosition& prepare,
   const std::shared_ptr<const TxnPart> part = applied_.txns.FindPart(id);
   if (part == nullptr) return absl::OkStatus();
   FLOTILLA_CHECK_MSG(!part->prepared.position.is_none(), "an abort would apply the intents");
-  if (part->prepared.position == prepare) FLOTILLA_RETURN_IF_ERROR(ApplyIntents(*part, scope));
+  if (part->prepared.position == prepare)
+    FLOTILLA_RETURN_IF_ERROR(ApplyIntents(*part, rows_, scope));
   const Change::Outcome outcome =
       prepare == part->prepared.position ? Change::Outcome::kCommitted : Change::Outcome::kAborted;
   FLOTILLA_RETURN_IF_ERROR(SetOutcomeOfChanges(scope, *part, outcome));

@@ -58,7 +58,7 @@ class TxnSteps {
 
   // Ends a hold that the entry has released. Returns the view that is to be pinned, or null.
   std::shared_ptr<const ViewToPin> EndEntry(PendingRows& rows);
-  void EndBatch(PendingRows& rows) { rows_.WriteList(rows); }
+  void EndBatch(PendingRows& rows) { rows_.EndBatch(rows); }
 
  private:
   static CommandResult Refusal(ResultCode code) { return {.code = code}; }

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <memory>
+#include <span>
 #include <string_view>
 #include <type_traits>
 #include <utility>
@@ -102,31 +103,35 @@ absl::StatusOr<TxnState> LoadTxns(const storage::StateReader& state) {
   return txns;
 }
 
-absl::StatusOr<std::vector<Intent>> LoadIntents(const RowSource& rows, const TxnPart& part) {
+absl::StatusOr<std::vector<Intent>> TxnRows::IntentsOf(const TxnPart& part,
+                                                       const RowSource& rows) const {
   if (!part.HasIntents()) return std::vector<Intent>();
+  const auto unwritten = unwritten_parts_.find(part.number);
+  if (unwritten != unwritten_parts_.end()) return unwritten->second;
   return GetTxnRow<std::vector<Intent>>(kIntentsRow, part.number, rows);
 }
 
-void TxnRows::AddPart(TxnPart part, const std::vector<Intent>& intents, PendingRows& rows) {
+void TxnRows::AddPart(TxnPart part, std::vector<Intent> intents) {
   FLOTILLA_CHECK(state_.parts.empty() || state_.parts.back()->number < part.number);
   FLOTILLA_CHECK_EQ(part.HasIntents(), !intents.empty());
-  if (!intents.empty()) PutTxnRow(kIntentsRow, part.number, intents, rows);
-  PutTxnRow(kLocksRow, part.number, part, rows);
+  unwritten_parts_.emplace(part.number, std::move(intents));
   part.ComputeFilter();
   state_.parts.push_back(std::make_shared<const TxnPart>(std::move(part)));
   list_has_changed_ = true;
 }
 
 void TxnRows::ReplacePart(TxnPart part, PendingRows& rows) {
-  PutTxnRow(kLocksRow, part.number, part, rows);
+  if (!unwritten_parts_.contains(part.number)) PutTxnRow(kLocksRow, part.number, part, rows);
   const auto found = std::ranges::find(state_.parts, part.number, &TxnPart::number);
   FLOTILLA_CHECK(found != state_.parts.end());
   *found = std::make_shared<const TxnPart>(std::move(part));
 }
 
 void TxnRows::RemovePart(const TxnPart& part, PendingRows& rows) {
-  if (part.HasIntents()) rows.Delete(TxnRowKey(kIntentsRow, part.number));
-  rows.Delete(TxnRowKey(kLocksRow, part.number));
+  if (unwritten_parts_.erase(part.number) == 0) {
+    if (part.HasIntents()) rows.Delete(TxnRowKey(kIntentsRow, part.number));
+    rows.Delete(TxnRowKey(kLocksRow, part.number));
+  }
   const auto found = std::ranges::find(state_.parts, part.number, &TxnPart::number);
   FLOTILLA_CHECK(found != state_.parts.end());
   state_.parts.erase(found);
@@ -134,17 +139,25 @@ void TxnRows::RemovePart(const TxnPart& part, PendingRows& rows) {
 }
 
 void TxnRows::PutRecord(TxnRecord record, PendingRows& rows) {
-  PutTxnRow(kRecordRow, record.id.number, record, rows);
   auto place = std::ranges::find(state_.records, record.id, &TxnRecord::id);
-  if (place == state_.records.end()) place = state_.records.emplace(place);
+  if (place == state_.records.end()) {
+    place = state_.records.emplace(place);
+    ++unwritten_records_;
+  } else if (std::cmp_greater(state_.records.end() - place, unwritten_records_)) {
+    PutTxnRow(kRecordRow, record.id.number, record, rows);
+  }
   *place = std::make_shared<const TxnRecord>(std::move(record));
   list_has_changed_ = true;
 }
 
 void TxnRows::RemoveRecord(const TxnId& id, PendingRows& rows) {
-  rows.Delete(TxnRowKey(kRecordRow, id.number));
   const auto found = std::ranges::find(state_.records, id, &TxnRecord::id);
   FLOTILLA_CHECK(found != state_.records.end());
+  if (std::cmp_greater(state_.records.end() - found, unwritten_records_)) {
+    rows.Delete(TxnRowKey(kRecordRow, id.number));
+  } else {
+    --unwritten_records_;
+  }
   state_.records.erase(found);
   list_has_changed_ = true;
 }
@@ -161,8 +174,17 @@ void TxnRows::RemoveHold(PendingRows& rows) {
   list_has_changed_ = true;
 }
 
-void TxnRows::WriteList(PendingRows& rows) {
+void TxnRows::EndBatch(PendingRows& rows) {
   if (!std::exchange(list_has_changed_, false)) return;
+  for (const auto& part : std::span(state_.parts).last(unwritten_parts_.size())) {
+    const std::vector<Intent>& intents = unwritten_parts_.at(part->number);
+    if (!intents.empty()) PutTxnRow(kIntentsRow, part->number, intents, rows);
+    PutTxnRow(kLocksRow, part->number, *part, rows);
+  }
+  unwritten_parts_.clear();
+  for (const auto& record : std::span(state_.records).last(std::exchange(unwritten_records_, 0))) {
+    PutTxnRow(kRecordRow, record->id.number, *record, rows);
+  }
   if (state_.empty()) return rows.Delete(TxnRowKey(kListRow, 0));
   TxnList list{.parts = {}, .records = {}, .has_hold = state_.hold != nullptr};
   for (const auto& part : state_.parts) list.parts.push_back(part->number);

@@ -11,7 +11,9 @@
 #ifndef FLOTILLA_KV_ROWS_TXN_ROWS_H_
 #define FLOTILLA_KV_ROWS_TXN_ROWS_H_
 
+#include <cstddef>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -57,15 +59,19 @@ struct Intent {
 
 // Call this only if the applied row says that there are transactions.
 absl::StatusOr<TxnState> LoadTxns(const storage::StateReader& state);
-// Returns them in the order in which they are applied. They include the other half's after a split.
-absl::StatusOr<std::vector<Intent>> LoadIntents(const RowSource& rows, const TxnPart& part);
 
 // Changes the state and its rows together. The state machine owns it.
+//
+// New parts and records are written at the end of the batch. On a follower, whose batches are long,
+// most have gone again by then.
 class TxnRows {
  public:
   explicit TxnRows(TxnState& state) : state_(state) {}
 
-  void AddPart(TxnPart part, const std::vector<Intent>& intents, PendingRows& rows);
+  void AddPart(TxnPart part, std::vector<Intent> intents);
+  // Returns them in the order in which they are applied. They include the other half's after a
+  // split.
+  absl::StatusOr<std::vector<Intent>> IntentsOf(const TxnPart& part, const RowSource& rows) const;
   // Replaces the part that has the same number.
   void ReplacePart(TxnPart part, PendingRows& rows);
   void RemovePart(const TxnPart& part, PendingRows& rows);
@@ -74,11 +80,14 @@ class TxnRows {
   void RemoveRecord(const TxnId& id, PendingRows& rows);
   void PutHold(Hold hold, PendingRows& rows);
   void RemoveHold(PendingRows& rows);
-  // Call this at the end of each batch.
-  void WriteList(PendingRows& rows);
+  void EndBatch(PendingRows& rows);
 
  private:
   TxnState& state_;
+  // The last parts and records of the state have no rows yet. These are the parts' intents, by
+  // number, and the count of the records.
+  std::map<uint64_t, std::vector<Intent>> unwritten_parts_;
+  size_t unwritten_records_ = 0;
   bool list_has_changed_ = false;
 };
 

@@ -56,11 +56,22 @@ void Sessions::EndEntry(PendingRows& rows) {
     session.rows_.back().bytes = row.size();
     session.bytes_ += row.size();
     usage_.Add(session.user_, {.bytes = row.size()});
-    rows.Put(SessionRowKey(session.token_, entry_), std::move(row));
+    session.rows_.back().unwritten = std::move(row);
   }
   while (usage_.total().bytes > limits_.max_bytes && by_use_.size() > 1) Evict(&Usage::bytes, rows);
   read_row_key_.clear();
   read_row_.clear();
+}
+
+void Sessions::EndBatch(PendingRows& rows) {
+  // The sessions that the batch has used come last, and so do their new rows.
+  for (auto session = by_use_.rbegin();
+       session != by_use_.rend() && !session->rows_.back().unwritten.empty(); ++session) {
+    auto& held = session->rows_;
+    for (auto row = held.rbegin(); row != held.rend() && !row->unwritten.empty(); ++row) {
+      rows.Put(SessionRowKey(session->token_, row->entry), std::exchange(row->unwritten, {}));
+    }
+  }
 }
 
 void Sessions::Open(const SessionToken& token, uint32_t position, PendingRows& rows,
@@ -146,7 +157,7 @@ void Sessions::DropRow(Session* session, const std::deque<Session::HeldRow>::ite
                        PendingRows& rows) {
   FLOTILLA_CHECK_EQ(row->unacknowledged, 0U);
   FLOTILLA_CHECK_LE(row->bytes, session->bytes_);
-  rows.Delete(SessionRowKey(session->token_, row->entry));
+  if (row->unwritten.empty()) rows.Delete(SessionRowKey(session->token_, row->entry));
   session->bytes_ -= row->bytes;
   usage_.Remove(session->user_, {.bytes = row->bytes});
   session->rows_.erase(row);
@@ -159,7 +170,7 @@ void Sessions::Evict(uint64_t Usage::*measure, PendingRows& rows) {
 size_t Sessions::Forget(ByUse::iterator session, PendingRows& rows) {
   const size_t count = session->rows_.size();
   for (const Session::HeldRow& row : session->rows_) {
-    rows.Delete(SessionRowKey(session->token_, row.entry));
+    if (row.unwritten.empty()) rows.Delete(SessionRowKey(session->token_, row.entry));
   }
   usage_.Remove(session->user_, {1, session->bytes_});
   by_token_.erase(session->token_);
@@ -187,7 +198,11 @@ absl::StatusOr<std::string_view> Sessions::AnswersOf(const Session& session, Log
   if (entry == entry_) return session.new_answers_;
   std::string key = SessionRowKey(session.token_, entry);
   if (key != read_row_key_) {
-    FLOTILLA_ASSIGN_OR_RETURN(std::optional<std::string> row, rows.Get(key));
+    std::optional<std::string> row =
+        std::ranges::lower_bound(session.rows_, entry, {}, &Session::HeldRow::entry)->unwritten;
+    if (row->empty()) {
+      FLOTILLA_ASSIGN_OR_RETURN(row, rows.Get(key));
+    }
     if (!row.has_value()) return absl::DataLossError("a session row is missing");
     budget.Spend(row->size());
     read_row_ = *std::move(row);

@@ -51,6 +51,7 @@ class Session {
     LogIndex entry;
     uint32_t unacknowledged = 0;
     uint64_t bytes = 0;
+    std::string unwritten{};  // the row itself, until its batch ends
   };
 
   SessionToken token_;
@@ -74,15 +75,17 @@ class Sessions {
 
   // Rebuilds the index from the rows. Fails with kDataLoss or kUnimplemented.
   absl::Status Load(const storage::StateReader& state);
-  // Copies the index of `other`, which must be between two entries.
+  // Copies the index of `other`, which must be between two batches.
   void CopyFrom(const Sessions& other);
 
   // Every entry with commands is bracketed by these two. `time` is session time and never goes
   // back. BeginEntry deletes a bounded number of rows of expired sessions. An expired session whose
   // rows remain counts as unknown.
   void BeginEntry(LogIndex entry, Duration time, PendingRows& rows);
-  // Writes a row for each session that the entry used.
+  // Makes a row for each session that the entry used.
   void EndEntry(PendingRows& rows);
+  // Writes those of the batch's rows that are still needed.
+  void EndBatch(PendingRows& rows);
 
   // Registers a session, and evicts another if there are too many.
   void Open(const SessionToken& token, uint32_t position, PendingRows& rows,

@@ -215,5 +215,38 @@ TEST(TxnBodySlots, ARangeHasAllSlotsUnlessItsKeysShareAHashTag) {
   EXPECT_THAT(wide.Slots(), testing::ElementsAre(sharding::SlotRange()));
 }
 
+using RowsOfABatch = TwoShards;
+
+TEST_F(RowsOfABatch, LeaveOutWhatHasEndedWithinIt) {
+  const SessionToken session = home_.OpenSession();
+  std::vector<raft::Entry> log;
+  const auto apply = [&](const Command& command) {
+    log.push_back(home_.MakeEntry({command}, {.majority = MajorityTime()}));
+    return home_.TryApply({log.back()})->at(0).results.at(0);
+  };
+  const BeginTxn begin{{.operations = {Put{a_, "1"}, Put{b_, "2"}}}};
+  for (uint64_t i = 1; i <= 3; ++i) {
+    const Vote vote = apply({.identity = InSession(session, i, i), .operation = begin}).votes.at(0);
+    apply({.operation = DecideTxn{vote.id, EncodeResult({}), {{kLowerHalf, vote.position}}}});
+    EXPECT_TRUE(apply({.identity = InSession(session, i, i), .operation = begin}).replayed);
+    apply({.operation = ForgetTxns{{vote.id}, {}}});
+  }
+  ASSERT_EQ(home_.Value(a_), "1");
+  for (auto cut = log.begin(); cut != log.end(); ++cut) {
+    TestShard follower = ShardOf(1, kLowerHalf);
+    follower.OpenSession();
+    ASSERT_TRUE(follower.TryApply({log.begin(), cut}).ok());
+    follower.Restart();
+    storage::WriteBatch batch;
+    std::vector<EntryResult> results;
+    ASSERT_TRUE(
+        follower.machine().Apply(follower.state(), {cut, log.end()}, &batch, &results).ok());
+    follower.state().Write(batch);
+    EXPECT_EQ(follower.state().rows(), home_.state().rows());
+    // Three puts, the session's old row and two new ones, the list, and the applied row.
+    EXPECT_TRUE(cut != log.begin() || batch.operations().size() <= 8) << batch.operations().size();
+  }
+}
+
 }  // namespace
 }  // namespace flotilla::kv
