@@ -1,5 +1,6 @@
 #include "base/posix/posix_background_pool.h"
 
+#include <pthread.h>
 #include <sched.h>
 #include <unistd.h>
 
@@ -26,7 +27,7 @@ void PosixBackgroundPool::StartThreads(Priority priority, int count) {
       if (priority == Priority::kLow) std::ignore = ::nice(kLowNiceness);
       // These threads wake after each write to the disk, and need not preempt a request then.
       const sched_param none{};
-      ::sched_setscheduler(0, SCHED_BATCH, &none);
+      ::pthread_setschedparam(::pthread_self(), SCHED_BATCH, &none);
       WorkLoop(queue);
     });
   }

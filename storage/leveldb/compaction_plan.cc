@@ -52,6 +52,9 @@ CompactionPlan::Choice CompactionPlan::Next() const {
     return next;
   for (int level = 1; level < kLevelCount - 1; ++level) {
     const double fullness = AsDouble(tables_.bytes[level]) / TargetOf(level);
+    // The first table of a new level costs nothing to move, but turns all the excess above it into
+    // debt. So it moves while that is small.
+    if (level > 1 && fullness >= 1 && tables_.bytes[level + 1] == 0) return {level, fullness};
     if (fullness > next.fullness) next = {level, fullness};
   }
   return next;

@@ -56,8 +56,9 @@ leveldb::Status ApplyEditAndPlan(LevelDBVersionsLayout* versions, void* edit, vo
   }
   leveldb::Options& options = *versions->options;
   const CompactionPlan plan = env->UpdatePlan(tables, options.write_buffer_size);
-  version.fullest_level = plan.Next().level;
-  version.fullness = plan.Next().fullness;
+  const CompactionPlan::Choice next = plan.Next();
+  version.fullest_level = next.level;
+  version.fullness = next.fullness;
   options.max_file_size = std::max<size_t>(options.max_file_size, plan.TableBytes());
   return applied;
 }

@@ -48,6 +48,14 @@ TEST(CompactionPlanTest, DebtBelowLevel0LowersTheWriteLimitGradually) {
   EXPECT_LT(last, 1U << 20);
 }
 
+TEST(CompactionPlanTest, ANewLevelBeginsBeforeTheLastOneHasMuchExcess) {
+  CompactionPlan plan = PlanAfterFlushes(1, 160, 0, 0);
+  plan.Update({{0, 800 << 20, 1100 << 20}}, UINT64_MAX);
+  EXPECT_EQ(plan.Next().level, 2);
+  plan.Update({{0, 800 << 20, 1090 << 20, 10 << 20}}, UINT64_MAX);
+  EXPECT_EQ(plan.Next().level, 1);
+}
+
 TEST(CompactionPlanTest, ReopeningMakesNoDebt) {
   CompactionPlan plan;
   plan.Update({{0, 50 << 20, 900 << 20, uint64_t{7} << 30}}, 256 << 20);
