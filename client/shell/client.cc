@@ -21,6 +21,7 @@
 #include "client/shell/grpc_event_loop.h"
 #include "client/shell/grpc_kv_channel.h"
 #include "client/shell/grpc_watch_channel.h"
+#include "client/shell/handles/blocking.h"
 #include "client/shell/handles/coordinator.h"
 #include "client/shell/request_rules.h"
 #include "client/shell/ttl_checks.h"
@@ -120,7 +121,13 @@ class Client::Impl {
     call.done = [promise = std::move(promise)](StatusOr<client::Result> result) mutable {
       promise.set(client::ResultAs<T>(std::move(result)));
     };
-    Submit(std::move(call));
+    if (!Admit(call)) return future;
+    const bool is_lone = client::TakeBlockingCall(owner_) &&
+                         pending_bytes_.load(std::memory_order_relaxed) == call.cost;
+    if (!is_lone || !loop_.RunOnThisThread([&] { core_->Execute(std::move(call)); },
+                                           [&] { return future.ready(); })) {
+      Enqueue(std::move(call), is_lone);
+    }
     return future;
   }
 
@@ -140,7 +147,13 @@ class Client::Impl {
 
   const std::vector<std::string>& endpoints() const { return endpoints_; }
   const client::Login& login() const { return login_; }
-  const std::shared_ptr<internal::Coordinator>& coordinator() const { return coordinator_; }
+  const std::shared_ptr<internal::Coordinator>& coordinator() {
+    MutexLock lock(mu_);
+    // The loop may be parked, or about to park.
+    if (!std::exchange(has_coordinated_, true)) loop_.Wake();
+    return coordinator_;
+  }
+  void set_owner(const KvClient* owner) { owner_ = owner; }
 
  private:
   internal::Coordinator::Host CoordinationHost() {
@@ -148,7 +161,9 @@ class Client::Impl {
     host.clock = std::make_shared<PosixClock>();
     host.executor = &loop_;
     host.execute = [this](client::Call call) { core_->Execute(std::move(call)); };
-    host.submit = [this](client::Call call) { Submit(std::move(call)); };
+    host.submit = [this](client::Call call) {
+      if (Admit(call)) Enqueue(std::move(call));
+    };
     host.watch_channel = &watch_channel_;
     host.watch_router = {.endpoints = endpoints_,
                          .known_endpoints = [this] { return core_->KnownEndpoints(); },
@@ -181,13 +196,23 @@ class Client::Impl {
                                  .retry_after = options_.backoff_min});
   }
 
-  void Submit(client::Call call) {
+  // Answers the call if it is refused.
+  bool Admit(client::Call& call) {
     const size_t payload = PayloadBytes(call.operation);
-    if (Status refused = TakeIn(payload); !refused.ok()) return call.done(std::move(refused));
+    if (Status refused = TakeIn(payload); !refused.ok()) {
+      call.done(std::move(refused));
+      return false;
+    }
     call.cost = payload + kCallOverheadBytes;
+    return true;
+  }
+
+  // `is_lone`: the call blocks its thread, and no other is pending.
+  void Enqueue(client::Call call, bool is_lone = false) {
     {
       MutexLock lock(mu_);
       inbox_.push_back(std::move(call));
+      expects_lone_call_ = is_lone;
     }
     loop_.Wake();
   }
@@ -197,6 +222,10 @@ class Client::Impl {
     std::vector<client::Call> calls;
     {
       MutexLock lock(mu_);
+      if (expects_lone_call_ && pending_bytes_.load() == 0) {
+        expects_lone_call_ = false;
+        if (!has_coordinated_) loop_.AllowParking();
+      }
       if (inbox_.empty()) return false;
       calls.swap(inbox_);
       // Growing from nothing would move each call of the next batch once more.
@@ -221,6 +250,10 @@ class Client::Impl {
   std::atomic<size_t> pending_bytes_{0};
   Mutex mu_;
   std::vector<client::Call> inbox_ ABSL_GUARDED_BY(mu_);
+  bool expects_lone_call_ ABSL_GUARDED_BY(mu_) = false;
+  // Watches, leases and locks need the loop's thread while no call is pending.
+  bool has_coordinated_ ABSL_GUARDED_BY(mu_) = false;
+  const KvClient* owner_ = nullptr;
 };
 
 StatusOr<std::unique_ptr<Client>> Client::Connect(std::string_view endpoints,
@@ -237,7 +270,7 @@ StatusOr<std::unique_ptr<Client>> Client::Connect(std::string_view endpoints,
   return std::unique_ptr<Client>(new Client(std::move(impl)));
 }
 
-Client::Client(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) {}
+Client::Client(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) { impl_->set_owner(this); }
 Client::~Client() = default;
 
 ClusterStatus Client::DescribeCluster(std::chrono::milliseconds timeout) {

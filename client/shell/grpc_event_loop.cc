@@ -16,6 +16,8 @@ constexpr Duration kLongestWait = std::chrono::seconds(10);
 // After this many events the loop serves calls and timers again.
 constexpr int kEventsPerTurn = 64;
 constexpr int kSkippedPollsMax = 4;
+// A parked thread resumes once no caller has run the loop for this long.
+constexpr Duration kLongestParking = std::chrono::milliseconds(50);
 // How long Stop waits for cancelled operations.
 constexpr Duration kDrainTime = std::chrono::milliseconds(200);
 
@@ -72,6 +74,14 @@ void GrpcEventLoop::Drain() {
 
 void GrpcEventLoop::Wake() {
   wanted_.store(true);
+  if (is_parked_.load()) {
+    {
+      MutexLock lock(mu_);
+      Recall();
+    }
+    // A borrower may have cleared it in between.
+    wanted_.store(true);
+  }
   if (!sleeping_.exchange(false)) return;
   // The previous alarm may still be on its way; then it serves for this wake-up too.
   if (alarm_set_.exchange(true)) return;
@@ -83,6 +93,7 @@ void GrpcEventLoop::Post(Task task) {
   {
     MutexLock lock(mu_);
     posted_.push_back(std::move(task));
+    Recall();
   }
   Wake();
 }
@@ -108,14 +119,55 @@ void GrpcEventLoop::Run() {
     turn_();
     RunPosted();
     RunTimers();
-    if (!stopping_) Poll();
+    if (stopping_) return;
+    std::exchange(may_park_, false) ? Park() : Poll();
   }
+}
+
+void GrpcEventLoop::Park() {
+  MutexLock lock(mu_);
+  is_parked_.store(true);
+  if (wanted_.load() || !posted_.empty()) is_parked_.store(false);
+  while (is_parked_.load() || borrower_ != std::thread::id()) {
+    unparked_.WaitFor(mu_, kLongestParking);
+    if (!std::exchange(was_borrowed_, false) && borrower_ == std::thread::id())
+      is_parked_.store(false);
+  }
+}
+
+void GrpcEventLoop::Recall() {
+  if (borrower_ != std::this_thread::get_id() && is_parked_.exchange(false)) unparked_.NotifyOne();
+}
+
+bool GrpcEventLoop::RunOnThisThread(absl::FunctionRef<void()> start,
+                                    absl::FunctionRef<bool()> is_done) {
+  if (!is_parked_.load()) return false;
+  {
+    MutexLock lock(mu_);
+    if (!is_parked_.load() || borrower_ != std::thread::id()) return false;
+    borrower_ = std::this_thread::get_id();
+    was_borrowed_ = true;
+  }
+  start();
+  while (!is_done()) {
+    wanted_.store(false);
+    if (!is_parked_.load()) break;
+    RunPosted();
+    RunTimers();
+    if (!is_done()) Poll();
+  }
+  MutexLock lock(mu_);
+  borrower_ = std::thread::id();
+  if (!is_parked_.load()) unparked_.NotifyOne();
+  return true;
 }
 
 void GrpcEventLoop::RunPosted() {
   std::vector<Task> tasks;
   {
     MutexLock lock(mu_);
+    // The tasks of other threads may call back into the program.
+    if (borrower_ != std::thread::id() && !is_parked_.load()) return;
     tasks.swap(posted_);
   }
   for (Task& task : tasks) task();

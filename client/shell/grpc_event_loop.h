@@ -1,5 +1,8 @@
 // The one thread of a client: it waits on a gRPC completion queue and is the executor that the core
 // lives on, so that an answer goes from the socket to the waiting caller without a hand-off.
+//
+// A lone blocking call would still wake two threads. So while there are only such calls, the thread
+// is parked, and each caller runs the loop itself. Any other work brings the thread back.
 #ifndef FLOTILLA_CLIENT_SHELL_GRPC_EVENT_LOOP_H_
 #define FLOTILLA_CLIENT_SHELL_GRPC_EVENT_LOOP_H_
 
@@ -10,6 +13,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "base/clock.h"
 #include "base/executor.h"
 #include "base/mutex.h"
@@ -46,6 +50,13 @@ class GrpcEventLoop final : public Executor {
   // Makes a turn happen soon. Cheap while the thread is busy.
   void Wake();
 
+  // Lets the thread park after this turn. Call it on the loop, and only if nothing is pending that
+  // could run a callback of the program.
+  void AllowParking() { may_park_ = true; }
+  // If the thread is parked, runs `start` and then the loop on the calling thread, until `is_done`
+  // or until another thread brings work. Otherwise returns false. Thread-safe.
+  bool RunOnThisThread(absl::FunctionRef<void()> start, absl::FunctionRef<bool()> is_done);
+
   void Post(Task task) override;
   TimerId PostAt(MonoTime when, Task task) override;
   void Cancel(TimerId timer) override;
@@ -63,6 +74,8 @@ class GrpcEventLoop final : public Executor {
   };
 
   void Run();
+  void Park();
+  void Recall() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void Drain();
   void RunPosted();
   void RunTimers();
@@ -88,6 +101,13 @@ class GrpcEventLoop final : public Executor {
 
   Mutex mu_;
   std::vector<Task> posted_ ABSL_GUARDED_BY(mu_);
+
+  bool may_park_ = false;
+  // Written under the lock. Park sets it and then looks at wanted_, like a sleeper.
+  std::atomic<bool> is_parked_{false};
+  CondVar unparked_;
+  std::thread::id borrower_ ABSL_GUARDED_BY(mu_);  // runs the loop meanwhile
+  bool was_borrowed_ ABSL_GUARDED_BY(mu_) = false;
 
   using TimerKey = std::pair<MonoTime, TimerId>;
   std::map<TimerKey, Task> timers_;

@@ -33,7 +33,7 @@ constexpr Duration kResolvePollMax = std::chrono::milliseconds(32);
 constexpr int kFailuresBeforeProbe = 4;
 constexpr Duration kProbePoll = std::chrono::milliseconds(2);
 // While no reply is due, a read can only find that the stream has ended.
-constexpr Duration kIdleReadDelay = std::chrono::milliseconds(20);
+constexpr Duration kIdleReadDelay = std::chrono::milliseconds(100);
 // So many replies stay in the processor's cache from their decoding to their callbacks.
 constexpr int kRepliesAtOnce = 256;
 

@@ -66,6 +66,7 @@ bool ScanRange::FetchPage() {
   // with that page.
   if (!page_.next_page_token.empty()) options_.page_token = std::move(page_.next_page_token);
   options_.limit = left_;
+  const internal::BlockingCall blocking(client_);
   StatusOr<ScanPage> page = client_->ScanPageAsync(range_, options_).get();
   position_ = 0;
   if (!page.ok()) {

@@ -1,5 +1,6 @@
 #include <chrono>
 #include <future>
+#include <thread>
 
 #include "base/posix/posix_clock.h"
 #include "base/posix/posix_executor.h"
@@ -55,6 +56,29 @@ TEST(PosixExecutor, TimersCountTheTimeThatTheMachineWasSuspended) {
   std::promise<void> fired;
   PosixExecutor executor(clock, "test");
   SetTimerThenSuspend(clock, executor, fired);
+}
+
+TEST(GrpcEventLoop, ACallerRunsItUntilAnotherThreadBringsWork) {
+  const PosixClock clock;
+  GrpcEventLoop loop(clock, [&loop] { loop.AllowParking(); });
+  loop.Start();
+  for (int i = 0; i < 200; ++i) {
+    std::thread::id own;
+    std::promise<std::thread::id> foreign;
+    std::thread other;
+    const auto start = [&] {
+      loop.Post([&] {
+        own = std::this_thread::get_id();
+        other =
+            std::thread([&] { loop.Post([&] { foreign.set_value(std::this_thread::get_id()); }); });
+      });
+    };
+    while (!loop.RunOnThisThread(start, [] { return false; })) std::this_thread::yield();
+    EXPECT_NE(foreign.get_future().get(), std::this_thread::get_id());
+    EXPECT_EQ(own, std::this_thread::get_id());
+    other.join();
+  }
+  loop.Stop([] {});
 }
 
 }  // namespace

@@ -32,6 +32,21 @@ inline namespace client_v1 {
 // slot stay in one shard, so a transaction on them is as fast as a single write.
 FLOTILLA_EXPORT uint16_t HashSlot(std::string_view key);
 
+class KvClient;
+
+namespace internal {
+
+// Tells `client` that this thread will do nothing but wait for its next call.
+class FLOTILLA_EXPORT BlockingCall {
+ public:
+  explicit BlockingCall(const KvClient* client);
+  BlockingCall(const BlockingCall&) = delete;
+  BlockingCall& operator=(const BlockingCall&) = delete;
+  ~BlockingCall();
+};
+
+}  // namespace internal
+
 // Reads are linearizable unless their options say otherwise. Writes are exactly-once: the client
 // retries them until the timeout, and each takes effect at most once. Status::outcome tells whether
 // a failed write was applied. The calls for watches, leases and locks are in coordination.h.
@@ -44,6 +59,7 @@ class FLOTILLA_EXPORT KvClient : public CoordinationClient {
 
   // NOT_FOUND (reason::kKeyNotFound) when there is no such key.
   StatusOr<GetResult> Get(std::string key, ReadOptions options = {}) {
+    const internal::BlockingCall blocking(this);
     return GetAsync(std::move(key), std::move(options)).get();
   }
   Future<StatusOr<GetResult>> GetAsync(std::string key, ReadOptions options = ReadOptions()) {
@@ -53,6 +69,7 @@ class FLOTILLA_EXPORT KvClient : public CoordinationClient {
   // Reads up to 1,000 keys. Keys that share a hash slot are read atomically, and with
   // ReadOptions::snapshot all of them are.
   StatusOr<BatchGetResult> BatchGet(std::vector<std::string> keys, ReadOptions options = {}) {
+    const internal::BlockingCall blocking(this);
     return BatchGetAsync(std::move(keys), std::move(options)).get();
   }
   Future<StatusOr<BatchGetResult>> BatchGetAsync(std::vector<std::string> keys,
@@ -78,6 +95,7 @@ class FLOTILLA_EXPORT KvClient : public CoordinationClient {
   StatusOr<uint64_t> Count(const KeyRange& range, ScanOptions options = {});
 
   StatusOr<PutResult> Put(std::string key, std::string value, WriteOptions options = {}) {
+    const internal::BlockingCall blocking(this);
     return PutAsync(std::move(key), std::move(value), std::move(options)).get();
   }
   Future<StatusOr<PutResult>> PutAsync(std::string key, std::string value,
@@ -87,6 +105,7 @@ class FLOTILLA_EXPORT KvClient : public CoordinationClient {
 
   // Deleting an absent key succeeds, with DeleteResult::found false.
   StatusOr<DeleteResult> Delete(std::string key, WriteOptions options = {}) {
+    const internal::BlockingCall blocking(this);
     return DeleteAsync(std::move(key), std::move(options)).get();
   }
   Future<StatusOr<DeleteResult>> DeleteAsync(std::string key,
@@ -98,6 +117,7 @@ class FLOTILLA_EXPORT KvClient : public CoordinationClient {
   // CasResult::swapped false.
   StatusOr<CasResult> CompareAndSwap(Condition condition, std::string value,
                                      WriteOptions options = {}) {
+    const internal::BlockingCall blocking(this);
     return CompareAndSwapAsync(std::move(condition), std::move(value), std::move(options)).get();
   }
   Future<StatusOr<CasResult>> CompareAndSwapAsync(Condition condition, std::string value,
@@ -109,6 +129,7 @@ class FLOTILLA_EXPORT KvClient : public CoordinationClient {
   // CompareAndDeleteResult::conditions_held false.
   StatusOr<CompareAndDeleteResult> CompareAndDelete(Condition condition,
                                                     WriteOptions options = {}) {
+    const internal::BlockingCall blocking(this);
     return CompareAndDeleteAsync(std::move(condition), std::move(options)).get();
   }
   Future<StatusOr<CompareAndDeleteResult>> CompareAndDeleteAsync(
@@ -118,6 +139,7 @@ class FLOTILLA_EXPORT KvClient : public CoordinationClient {
   // gets a new version. An absent key stays absent, with ExpireResult::found false.
   StatusOr<ExpireResult> Expire(std::string key, std::chrono::milliseconds ttl,
                                 WriteOptions options = {}) {
+    const internal::BlockingCall blocking(this);
     return ExpireAsync(std::move(key), ttl, std::move(options)).get();
   }
   Future<StatusOr<ExpireResult>> ExpireAsync(std::string key, std::chrono::milliseconds ttl,
@@ -135,6 +157,7 @@ class FLOTILLA_EXPORT KvClient : public CoordinationClient {
   // non-numeric value (FAILED_PRECONDITION) or an overflow (OUT_OF_RANGE) leaves the key unchanged.
   StatusOr<IncrementResult> Increment(std::string key, int64_t delta = 1,
                                       WriteOptions options = {}) {
+    const internal::BlockingCall blocking(this);
     return IncrementAsync(std::move(key), delta, std::move(options)).get();
   }
   Future<StatusOr<IncrementResult>> IncrementAsync(std::string key, int64_t delta = 1,
@@ -144,6 +167,7 @@ class FLOTILLA_EXPORT KvClient : public CoordinationClient {
 
   // Concatenates; an absent key counts as empty.
   StatusOr<AppendResult> Append(std::string key, std::string value, WriteOptions options = {}) {
+    const internal::BlockingCall blocking(this);
     return AppendAsync(std::move(key), std::move(value), std::move(options)).get();
   }
   Future<StatusOr<AppendResult>> AppendAsync(std::string key, std::string value,
@@ -163,6 +187,7 @@ class FLOTILLA_EXPORT KvClient : public CoordinationClient {
   // Applies up to 4,096 operations to any keys, atomically and in order. Below cluster version 3 it
   // takes 256 operations in one hash slot.
   StatusOr<BatchResult> Batch(std::vector<Mutation> mutations, WriteOptions options = {}) {
+    const internal::BlockingCall blocking(this);
     return BatchAsync(std::move(mutations), std::move(options)).get();
   }
   Future<StatusOr<BatchResult>> BatchAsync(std::vector<Mutation> mutations,
@@ -171,6 +196,7 @@ class FLOTILLA_EXPORT KvClient : public CoordinationClient {
   }
 
   StatusOr<TxnResult> Txn(Transaction transaction, WriteOptions options = {}) {
+    const internal::BlockingCall blocking(this);
     return TxnAsync(std::move(transaction), std::move(options)).get();
   }
   Future<StatusOr<TxnResult>> TxnAsync(Transaction transaction,

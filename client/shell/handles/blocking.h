@@ -1,4 +1,5 @@
-// Guards against a thread that waits for itself.
+// Which threads are about to wait for a call, and which must not, because they would wait for
+// themselves.
 #ifndef FLOTILLA_CLIENT_SHELL_HANDLES_BLOCKING_H_
 #define FLOTILLA_CLIENT_SHELL_HANDLES_BLOCKING_H_
 
@@ -7,6 +8,9 @@
 namespace flotilla {
 
 inline namespace client_v1 {
+
+class KvClient;
+
 namespace internal {
 
 // While it exists, this thread aborts with a message if it blocks on a Future or a handle. A thread
@@ -28,6 +32,8 @@ class FLOTILLA_EXPORT ScopedNoWaiting {
 namespace client {
 
 void AbortIfWaitingIsForbidden();
+// Returns true once for each internal::BlockingCall of this thread on that client.
+bool TakeBlockingCall(const KvClient* client);
 
 }  // namespace client
 }  // namespace flotilla

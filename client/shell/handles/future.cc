@@ -13,6 +13,7 @@
 #include <utility>
 
 #include "client/shell/handles/blocking.h"
+#include "flotilla/kv_client.h"
 
 namespace flotilla {
 
@@ -20,11 +21,16 @@ namespace client {
 
 namespace {
 thread_local bool waiting_is_forbidden = false;
+thread_local const KvClient* awaited_client = nullptr;
 }  // namespace
 
 void AbortIfWaitingIsForbidden() {
   if (!waiting_is_forbidden) return;
   internal::AbortOnMisuse("a callback waits for something that only its own thread can deliver");
+}
+
+bool TakeBlockingCall(const KvClient* client) {
+  return std::exchange(awaited_client, nullptr) == client && !waiting_is_forbidden;
 }
 
 }  // namespace client
@@ -56,6 +62,10 @@ ScopedNoWaiting::ScopedNoWaiting()
     : was_forbidden_(std::exchange(client::waiting_is_forbidden, true)) {}
 
 ScopedNoWaiting::~ScopedNoWaiting() { client::waiting_is_forbidden = was_forbidden_; }
+
+BlockingCall::BlockingCall(const KvClient* client) { client::awaited_client = client; }
+
+BlockingCall::~BlockingCall() { client::awaited_client = nullptr; }
 
 FutureStateBase::~FutureStateBase() = default;
 

@@ -2,6 +2,8 @@
 // test_client.py, which kills nodes meanwhile.
 #include "flotilla/client.h"
 
+#include <sys/resource.h>
+
 #include <atomic>
 #include <chrono>
 #include <cstdlib>
@@ -63,6 +65,25 @@ TEST(RealClusterContract, AWatchThatIsNotReadDelaysNoOtherAndMissesNothing) {
     events.push_back(NextEvents(fast, 1).at(0));
   }
   EXPECT_EQ(NextEvents(slow, events.size()), events);
+}
+
+TEST(RealClusterContract, ALoneBlockingCallerWakesNoOtherThread) {
+  RealCluster cluster;
+  const auto sleeps_of_others = [] {
+    rusage all{};
+    rusage own{};
+    getrusage(RUSAGE_SELF, &all);
+    getrusage(RUSAGE_THREAD, &own);
+    return all.ru_nvcsw - own.ru_nvcsw;
+  };
+  ASSERT_TRUE(cluster.kv().Put("k", "v").ok());
+  auto fewest = sleeps_of_others() + 100;
+  for (int round = 0; round < 20 && fewest >= 20; ++round) {
+    const auto before = sleeps_of_others();
+    for (int i = 0; i < 100; ++i) ASSERT_TRUE(cluster.kv().Get("k").ok());
+    fewest = sleeps_of_others() - before;
+  }
+  EXPECT_LT(fewest, 20);
 }
 
 // These are more watches than one message can create, and than a connection takes calls.
