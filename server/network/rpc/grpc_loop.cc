@@ -14,6 +14,7 @@ constexpr Duration kLongestPoll = std::chrono::milliseconds(1);
 constexpr int kCallsBetweenReads = 64;
 // Streams alone may keep the queue full, and calls must get in all the same.
 constexpr int kPollsHeldMax = 4;
+constexpr uint64_t kLoneEventsBetweenLooks = 7;
 
 gpr_timespec After(Duration wait) {
   // gRPC would round a deadline of now up to the next millisecond.
@@ -41,11 +42,20 @@ void GrpcLoop::Poll(Duration limit) {
   const gpr_timespec at_once = After(Duration::zero());
   if (!held_.empty()) limit = Duration::zero();
   RunNext(After(limit));
+  // A look for more is a system call, which finds nothing while messages arrive one at a time.
+  if (limit > Duration::zero() && admitted_ == 0 && ++lone_events_ > kLoneEventsBetweenLooks &&
+      lone_events_ % kLoneEventsBetweenLooks != 0) {
+    return;
+  }
   // gRPC skips the sockets once after a write has completed, so a busy loop must look twice.
   int misses_left = limit > Duration::zero() ? 1 : 2;
   const MonoTime end = clock_.Now() + kLongestPoll;
   while (misses_left > 0 && clock_.Now() < end) {
-    if (!RunNext(at_once)) --misses_left;
+    if (RunNext(at_once)) {
+      lone_events_ = 0;
+    } else {
+      --misses_left;
+    }
   }
   const bool has_read = misses_left == 0 && (held_.empty() || limit == Duration::zero());
   if (has_read || (!held_.empty() && ++polls_held_ > kPollsHeldMax)) ReleaseHeld();

@@ -7,6 +7,7 @@
 #define FLOTILLA_SERVER_NETWORK_RPC_GRPC_LOOP_H_
 
 #include <atomic>
+#include <cstdint>
 #include <string>
 #include <utility>
 #include <vector>
@@ -49,6 +50,7 @@ class GrpcLoop final : private Poller {
   Queue queue_;
   int admitted_ = 0;  // since the sockets were last read
   int polls_held_ = 0;
+  uint64_t lone_events_ = 0;  // since a second event was last found behind one
   std::vector<Task> held_;
   Mutex alarm_mu_;
   grpc::Alarm alarm_ ABSL_GUARDED_BY(alarm_mu_);
