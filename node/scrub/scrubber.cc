@@ -213,6 +213,10 @@ void Scrubber::OnReport(const DigestReport& report) {
   if (report.index <= newest.index) return;
   newest = report;
   leader_->silent.erase(report.from);
+  // At one page for each tick, a large shard would take hours.
+  if (!IsLeader() || !HasLeaderStateFor(port_.core.term()) || !leader_->pending_page) return;
+  JudgeWhenAnswered();
+  if (!leader_->pending_page.has_value() && !leader_->pass->has_ended()) ProposePageWhenDue();
 }
 
 void Scrubber::JudgeWhenAnswered() {

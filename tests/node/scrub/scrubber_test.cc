@@ -450,5 +450,16 @@ TEST_F(Scrub, AnIntervalOfZeroTurnsItOff) {
   EXPECT_EQ(ReplicaOn(Leader()).raft.applied, before);
 }
 
+TEST_F(Scrub, DoesNotWaitForATickBetweenPages) {
+  Start(hours(1));
+  const auto progress = [&](LogIndex after) {
+    return *rig_->node(Leader())->Scrub(kScrubbedShard, after);
+  };
+  const LogIndex after = progress(LogIndex()).after;
+  rig_->world().RunFor(NodeOptions().tick * 6);
+  EXPECT_TRUE(progress(after).finished);
+  EXPECT_GE(progress(after).pages, 10U);
+}
+
 }  // namespace
 }  // namespace flotilla::node
