@@ -124,11 +124,11 @@ void Replica::ContinueWithoutTurn() {
   context_.host.ScheduleTurn();
 }
 
-// An idle leader takes its ticks in pairs, which halves its heartbeats, if its followers wait long
-// enough to miss one of those.
+// An idle replica takes its ticks in pairs, if the election timeout is long enough to hide that.
+// This halves a leader's heartbeats.
 void Replica::TickIdly() {
   const raft::RaftOptions& options = context_.options.raft;
-  if (IsLeader() && options.election_timeout_ticks >= 10 * options.heartbeat_ticks) {
+  if (options.election_timeout_ticks >= 10 * options.heartbeat_ticks) {
     if (context_.node.ticks % 2 == 0) return;
     shared_.core.Tick();
   }

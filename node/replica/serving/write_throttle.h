@@ -2,7 +2,8 @@
 // LevelDB's own brakes, a sleep for each batch and then a full stop, stay unused.
 //
 // Each engine names a limit (storage::EngineStats::write_limit). The rate follows gradually,
-// because callers that wait for one shard are missing at all others.
+// because a sudden drop would soon have all callers waiting for this shard, and leave the others
+// idle.
 #ifndef FLOTILLA_NODE_REPLICA_SERVING_WRITE_THROTTLE_H_
 #define FLOTILLA_NODE_REPLICA_SERVING_WRITE_THROTTLE_H_
 
