@@ -1,6 +1,7 @@
 """What a cluster must do while its nodes run different builds."""
 
 import collections
+import concurrent.futures
 
 from chaos.clusters import processes
 from chaos.drills.stage import require
@@ -20,6 +21,8 @@ def forward_through_all(fleet: Fleet) -> None:
         require([row.key for page in pages for row in page.rows] == sorted(keys), pages)
         if fleet.released.version >= 2:
             forward_redis_commands(fleet, number)
+        if fleet.released.version >= 3:
+            run_scripts_together(fleet, number)
 
 
 def forward_redis_commands(fleet: Fleet, number: int) -> None:
@@ -30,6 +33,15 @@ def forward_redis_commands(fleet: Fleet, number: int) -> None:
                                (f"DEL hash/{key}", ":1")):
             answer = fleet.redis(number, command)
             require(answer.strip() == reply, f"node {number}, {command}: {answer}")
+
+
+def run_scripts_together(fleet: Fleet, number: int) -> None:
+    """Scripts on the same two slots queue up, and may not share a commit before the upgrade."""
+    call = """EVAL "redis.call('incr', KEYS[1]) return redis.call('incr', KEYS[2])" 2 {a} {b}"""
+    with concurrent.futures.ThreadPoolExecutor(8) as pool:
+        replies = sorted(pool.map(fleet.redis, [number] * 8, [call] * 8))
+    require(replies == [f":{count}\r\n" for count in range(1, 9)], f"node {number}: {replies}")
+    fleet.redis(number, "DEL {a} {b}")
 
 
 def compare_replicas(fleet: Fleet, shards: int) -> None:
