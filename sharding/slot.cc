@@ -9,11 +9,12 @@ namespace {
 // CRC16-XMODEM: polynomial 0x1021, initial value 0, nothing reflected, nothing inverted at the end.
 constexpr uint16_t kPolynomial = 0x1021;
 
-constexpr std::array<uint16_t, 256> MakeTable() {
+// The CRC of each byte, followed by so many zero bytes.
+constexpr std::array<uint16_t, 256> MakeTable(int zeros) {
   std::array<uint16_t, 256> table{};
   for (uint32_t byte = 0; byte < table.size(); ++byte) {
     auto crc = static_cast<uint16_t>(byte << 8);
-    for (int bit = 0; bit < 8; ++bit) {
+    for (int bit = 0; bit < 8 * (1 + zeros); ++bit) {
       const bool carry = (crc & 0x8000) != 0;
       crc = static_cast<uint16_t>((crc << 1) ^ (carry ? kPolynomial : 0));
     }
@@ -22,15 +23,21 @@ constexpr std::array<uint16_t, 256> MakeTable() {
   return table;
 }
 
-constexpr std::array<uint16_t, 256> kTable = MakeTable();
+constexpr std::array kTables{MakeTable(0), MakeTable(1), MakeTable(2), MakeTable(3)};
 
 }  // namespace
 
 uint16_t Crc16(std::string_view data) {
   uint16_t crc = 0;
+  // Four lookups at a time do not wait for each other.
+  for (; data.size() >= 4; data.remove_prefix(4)) {
+    const auto byte = [data](size_t i) { return static_cast<uint8_t>(data[i]); };
+    crc = kTables[3][byte(0) ^ (crc >> 8)] ^ kTables[2][byte(1) ^ (crc & 0xff)] ^
+          kTables[1][byte(2)] ^ kTables[0][byte(3)];
+  }
   for (const char c : data) {
     const auto index = static_cast<uint8_t>((crc >> 8) ^ static_cast<uint8_t>(c));
-    crc = static_cast<uint16_t>((crc << 8) ^ kTable[index]);
+    crc = static_cast<uint16_t>((crc << 8) ^ kTables[0][index]);
   }
   return crc;
 }
