@@ -42,11 +42,11 @@ Error FailureOfPrepare(Error error) {
   return error;
 }
 
-std::vector<kv::SessionAnswer> AnswersFor(const std::vector<kv::WriteIdentity>& sharers,
+std::vector<kv::SessionAnswer> AnswersFor(const std::vector<kv::WriteIdentity>& callers,
                                           const std::vector<kv::CommandResult>& results) {
   std::vector<kv::SessionAnswer> answers;
   for (size_t i = 0; i < results.size(); ++i) {
-    const auto& [session, sequence, acknowledged_below] = sharers[i];
+    const auto& [session, sequence, acknowledged_below] = callers[i];
     if (!session.has_value()) continue;
     answers.push_back({kv::EncodeSessionToken(*session), sequence, acknowledged_below,
                        kv::EncodeResult(results[i])});
@@ -69,9 +69,9 @@ std::vector<kv::CommandResult> DivideAnswer(kv::CommandResult answer,
 }
 
 void Coordinator::Run(PendingWrite write, kv::TxnBody body, bool has_session,
-                      std::vector<kv::WriteIdentity> sharers) {
+                      std::vector<kv::WriteIdentity> callers) {
   Begin(std::make_unique<Call>(
-      Call{std::move(write), std::move(body), has_session, std::move(sharers)}));
+      Call{std::move(write), std::move(body), has_session, std::move(callers)}));
 }
 
 void Coordinator::Begin(std::unique_ptr<Call> call) {
@@ -84,7 +84,7 @@ void Coordinator::Begin(std::unique_ptr<Call> call) {
       }));
   // Unless the shard splits first, such a transaction commits at once and takes no locks.
   if (slot_range.Contains(slots.back().last)) {
-    FLOTILLA_CHECK_MSG(begun.sharers.empty(), "a commit would bypass the sessions of its callers");
+    FLOTILLA_CHECK_MSG(begun.callers.empty(), "a commit would bypass the sessions of its callers");
     return context_.propose(std::move(attempt));
   }
   waiters_.AddBegin(std::move(attempt), begun.body);
@@ -187,9 +187,9 @@ void Coordinator::Decide(const kv::TxnId& id, Attempt attempt) {
                        attempt.call->has_session ? kv::EncodeResult(answer) : kv::EncodeResult({}),
                        std::move(prepares)};
   size_t bytes = decide.answer.size();
-  if (!attempt.call->sharers.empty()) {
+  if (!attempt.call->callers.empty()) {
     decide.shared_answers =
-        AnswersFor(attempt.call->sharers, DivideAnswer(answer, *attempt.call->body.shares));
+        AnswersFor(attempt.call->callers, DivideAnswer(answer, *attempt.call->body.shares));
     for (const kv::SessionAnswer& one : decide.shared_answers) bytes += one.result.size();
   }
   // A batch of deletes has a few bytes of answer for each key, and must always pass.

@@ -35,9 +35,9 @@ class Coordinator {
       : context_(context), waiters_(waiters), finisher_(finisher) {}
 
   // `body` is that of the BeginTxn in `write`. A shared commit has no session of its own, and
-  // `sharers` has the identity for each of its shares.
+  // `callers` has the identity for each of its shares.
   void Run(PendingWrite write, kv::TxnBody body, bool has_session,
-           std::vector<kv::WriteIdentity> sharers = {});
+           std::vector<kv::WriteIdentity> callers = {});
   // Whether the transaction waits for votes.
   bool IsPreparing(const kv::TxnId& id) const { return preparing_.contains(id); }
   // Fails those transactions, which nobody can commit any more.
@@ -48,7 +48,7 @@ class Coordinator {
     PendingWrite write;
     kv::TxnBody body;
     bool has_session = false;
-    std::vector<kv::WriteIdentity> sharers{};
+    std::vector<kv::WriteIdentity> callers{};
     bool is_retry = false;
   };
   struct Attempt {

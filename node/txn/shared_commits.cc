@@ -13,7 +13,7 @@ namespace flotilla::node {
 
 namespace {
 
-FLOTILLA_LIMIT(size_t, kMaxSharers, 256, 2);
+FLOTILLA_LIMIT(size_t, kMaxCallersPerCommit, 256, 2);
 FLOTILLA_LIMIT(size_t, kMaxSharedBytes, 256 << 10, 4 << 10);
 // After this long, calls move on to the queue for locks, which keeps their deadlines.
 FLOTILLA_LIMIT(Duration, kLongestWaitToShare, 250ms, 20ms);
@@ -81,8 +81,8 @@ void SharedCommits::ContinueAfter(PendingWrite& write, std::string queue) {
 void SharedCommits::AwaitCallers(std::string name) {
   FLOTILLA_LIMIT(Duration, kLongestLinger, 2ms, 100us);
   Queue& queue = queues_.at(name);
-  if (queue.sharers == 1) return StartNext(std::move(name));
-  queue.expected = queue.waiting.size() + queue.sharers;
+  if (queue.callers == 1) return StartNext(std::move(name));
+  queue.expected = queue.waiting.size() + queue.callers;
   const MonoTime now = context_.Now();
   queue.timer =
       context_.env.executor.PostAt(now + std::min((now - queue.began) / 2, kLongestLinger),
@@ -97,7 +97,7 @@ void SharedCommits::StartNext(std::string name) {
     queues_.erase(name);
     return;
   }
-  queue.sharers = calls.size();
+  queue.callers = calls.size();
   queue.began = context_.Now();
   queue.expected = 0;
   Start(std::move(calls), std::move(name));
@@ -114,7 +114,7 @@ std::vector<SharedCommits::Call> SharedCommits::TakeGroup(std::list<Call>& waiti
   std::vector<Call> calls;
   size_t bytes = 0;
   size_t operations = 0;
-  for (; !waiting.empty() && calls.size() < kMaxSharers; waiting.pop_front()) {
+  for (; !waiting.empty() && calls.size() < kMaxCallersPerCommit; waiting.pop_front()) {
     bytes += View(waiting.front().write.request.command).size();
     operations += waiting.front().body.size();
     const bool fits = bytes <= std::min(kMaxSharedBytes, limits.max_command_bytes) &&
@@ -133,12 +133,12 @@ void SharedCommits::RunTogether(std::vector<Call> calls, std::string queue) {
   PendingWrite write{calls.front().write.request};
   kv::TxnBody body = calls.front().body.Slice(0, 0);
   body.shares.emplace();
-  std::vector<kv::WriteIdentity> sharers;
+  std::vector<kv::WriteIdentity> callers;
   for (const Call& call : calls) {
     std::ranges::copy(call.body.operations, std::back_inserter(body.operations));
     std::ranges::copy(call.body.call.commands, std::back_inserter(body.call.commands));
     body.shares->push_back(static_cast<uint32_t>(call.body.size()));
-    sharers.push_back(call.identity);
+    callers.push_back(call.identity);
     MonoTime& deadline = write.request.context.deadline;
     deadline = std::min(deadline, call.write.request.context.deadline);
   }
@@ -148,7 +148,7 @@ void SharedCommits::RunTogether(std::vector<Call> calls, std::string queue) {
     OnSharedReply(std::move(calls), std::move(reply), /*may_retry=*/failures == failures_);
   };
   ContinueAfter(write, std::move(queue));
-  coordinator_.Run(std::move(write), std::move(body), /*has_session=*/false, std::move(sharers));
+  coordinator_.Run(std::move(write), std::move(body), /*has_session=*/false, std::move(callers));
 }
 
 void SharedCommits::OnSharedReply(std::vector<Call> calls, WriteReply reply, bool may_retry) {

@@ -40,7 +40,7 @@ class SharedCommits {
   struct Queue {
     std::list<Call> waiting;
     // Of the latest commit.
-    size_t sharers = 1;
+    size_t callers = 1;
     MonoTime began;
     // After it, the next one begins when so many wait, or with the timer. 0 while it runs.
     size_t expected = 0;

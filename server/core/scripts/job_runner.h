@@ -1,6 +1,6 @@
 // Runs the jobs of a node's Redis connections (decision 40). Those of one user and the same slots
-// wait in one queue, so they never conflict with each other. All that have queued
-// form the next batch, which makes a busy key fast.
+// wait in one queue, so they never conflict with each other. All that have queued form the next
+// batch, which makes a busy key fast.
 #ifndef FLOTILLA_SERVER_CORE_SCRIPTS_JOB_RUNNER_H_
 #define FLOTILLA_SERVER_CORE_SCRIPTS_JOB_RUNNER_H_
 

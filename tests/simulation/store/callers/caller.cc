@@ -16,25 +16,26 @@ CommandDraws Caller::DrawAcrossSlots() const {
   return {context, keys, hurries};
 }
 
-std::function<void(Caller&)> InCrowd(std::function<void(Caller&)> action) {
+std::function<void(Caller&)> Concurrently(std::function<void(Caller&)> action) {
   return [action = std::move(action)](Caller& caller) {
     const bool crosses = caller.context.options.Has(Feature::kTransactions);
     const std::vector<std::string> keys =
         (crosses ? caller.DrawAcrossSlots() : caller.DrawInSlot()).keys();
     const auto outcomes = std::make_shared<std::vector<bool>>();
-    // The checker tries every order of the calls in a commit, so crowds must not add up.
-    const bool is_first = !std::exchange(caller.context.has_crowd, true);
+    // The checker tries every order of the calls in a commit, so only one such action runs at a
+    // time.
+    const bool is_first = !std::exchange(caller.context.has_concurrent_action, true);
     const size_t size = is_first ? 4 : 1;
-    while (caller.crowd.size() < size)
-      caller.crowd.push_back(std::make_shared<Caller>(Caller{caller.context}));
-    for (const std::shared_ptr<Caller>& one : std::span(caller.crowd).first(size)) {
+    while (caller.helpers.size() < size)
+      caller.helpers.push_back(std::make_shared<Caller>(Caller{caller.context}));
+    for (const std::shared_ptr<Caller>& one : std::span(caller.helpers).first(size)) {
       one->endpoint = caller.endpoint;
       one->hurries = caller.hurries;
       one->common_keys = keys;
       one->done = [&caller, outcomes, is_first, size](bool is_served) {
         outcomes->push_back(is_served);
         if (outcomes->size() < size) return;
-        if (is_first) caller.context.has_crowd = false;
+        if (is_first) caller.context.has_concurrent_action = false;
         caller.done(std::ranges::min(*outcomes));
       };
       action(*one);

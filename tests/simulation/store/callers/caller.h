@@ -52,9 +52,9 @@ struct Caller {
   std::map<NodeIndex, std::shared_ptr<RedisClient>> redis{};
   // Every action ends by calling this once, and says whether it was served.
   std::function<void(bool)> done{};
-  // For InCrowd: the callers that act for this one, and in each of those the keys that they all
-  // use.
-  std::vector<std::shared_ptr<Caller>> crowd{};
+  // For Concurrently: the callers that act for this one, and in each of those the keys that they
+  // all use.
+  std::vector<std::shared_ptr<Caller>> helpers{};
   std::vector<std::string> common_keys{};
 };
 
@@ -74,7 +74,7 @@ std::vector<Action> HttpActions();
 // --- Parts that several kinds of actions use. ---
 
 // Has several callers perform the action at once, so that their transactions share commits.
-std::function<void(Caller&)> InCrowd(std::function<void(Caller&)> action);
+std::function<void(Caller&)> Concurrently(std::function<void(Caller&)> action);
 
 // The absent keys have rows without a key.
 using SeenRows = std::map<std::string, std::shared_ptr<const v1::KeyValue>>;

@@ -49,7 +49,7 @@ void Callers::Start() {
 void Callers::LogIn(Caller& caller, const Login& login) {
   caller.endpoint.login = login;
   caller.sessions.clear();
-  for (const auto& one : caller.crowd) LogIn(*one, login);
+  for (const auto& one : caller.helpers) LogIn(*one, login);
   for (const auto& [node, client] : caller.redis) client->Close();
 }
 

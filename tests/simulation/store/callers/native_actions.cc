@@ -352,7 +352,7 @@ std::vector<Action> NativeActions() {
       {"write", kKeys, 30, WriteKey},
       {"transaction in a slot", kKeys, 12, TransactInSlot},
       {"transaction across slots", kTransactions, 30, TransactAcrossSlots},
-      {"transactions on the same keys", kTransactions, 2, InCrowd(TransactOnCommonKeys)},
+      {"transactions on the same keys", kTransactions, 2, Concurrently(TransactOnCommonKeys)},
       {"Redis commands over gRPC", kRedis, 5, UseRedisOverGrpc},
       {"session", kUsers, 8, ManageSession},
   };

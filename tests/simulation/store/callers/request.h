@@ -38,7 +38,7 @@ struct CallerContext {
   uint64_t requests = 0;
   uint64_t served = 0;
   uint64_t unanswered = 0;
-  bool has_crowd = false;  // see InCrowd
+  bool has_concurrent_action = false;  // see Concurrently
 };
 
 enum class Ending { kServed, kRefused, kDenied, kUnknown };
