@@ -62,6 +62,7 @@ flotilla_library(kv
     read.h
     result.h
     row.h
+    shared_scan.h
     state_machine.h
     txn_state.h
     txn_tally.h

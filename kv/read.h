@@ -26,13 +26,24 @@
 
 namespace flotilla::kv {
 
+class SharedScan;
+
 struct ReadRequest {
   uint32_t keyspace = 0;
   ReadOperation operation;
   // The replica sets this for a stale read, which may see half a transaction. It is not encoded.
   bool ignores_locks = false;
-  // If there are any, these valid pages are read in place of `operation`. They are not encoded.
-  std::vector<std::shared_ptr<const ScanPage>> pages{};
+  // If there are any, these pages are read in place of `operation`. They are not encoded.
+  std::vector<std::shared_ptr<SharedScan>> pages{};
+};
+
+// What one shard has found for a SharedScan. Its rows follow those of the part before it.
+struct PagePart {
+  size_t rows = 0;
+  std::optional<std::string> resume_key{};
+  bool is_locked = false;
+
+  friend bool operator==(const PagePart&, const PagePart&) = default;
 };
 
 // GetLease, GetTxn and OpenSnapshot also have a result in kv/typed_results.h.
@@ -57,12 +68,12 @@ struct ReadResult {
   std::vector<ChangePage> change_pages{};
   // OpenSnapshot: the slots of each shard that has pinned the view, ascending. A merged page:
   // the slots that it covers.
-  std::vector<sharding::SlotRange> view_slot_ranges{};
+  std::vector<sharding::SlotRange> covered_slots{};
   // The read has met a lock at `resume_key`, and has no answer. The replica keeps such a read
   // waiting, so this is not encoded.
   LockHolder locked_by = kNoLockHolder;
   // The results of ReadRequest::pages, or of the first ones if those are large. Not encoded.
-  std::vector<ReadResult> pages{};
+  std::vector<PagePart> parts{};
 
   size_t ByteSize() const;
 

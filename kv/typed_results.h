@@ -177,9 +177,9 @@ struct OpenSnapshotResult {
   std::vector<sharding::SlotRange> shards{};  // that have pinned it, ascending
 
   static OpenSnapshotResult From(ReadResult result) {
-    return {result.count, std::move(result.view_slot_ranges)};
+    return {result.count, std::move(result.covered_slots)};
   }
-  ReadResult ToResult() const { return {.count = view, .view_slot_ranges = shards}; }
+  ReadResult ToResult() const { return {.count = view, .covered_slots = shards}; }
 };
 
 struct HoldRangesResult {

@@ -3,14 +3,14 @@
 #include <algorithm>
 #include <cmath>
 #include <functional>
-#include <iterator>
 #include <utility>
 
+#include "sharding/scan_merge.h"
 #include "sharding/slot_cover.h"
 
 namespace flotilla::node {
 
-kv::ScanPage MergedPage::ShareOf(const kv::ScanPage& whole, size_t slots) {
+kv::ScanPage MergedPage::PartFor(const kv::ScanPage& whole, size_t slots) {
   const double rows = static_cast<double>(whole.max_rows * slots) / sharding::kSlotCount;
   return {
       .from = whole.from,
@@ -22,13 +22,18 @@ kv::ScanPage MergedPage::ShareOf(const kv::ScanPage& whole, size_t slots) {
       .keys_only = whole.keys_only};
 }
 
-void MergedPage::Add(ShardId shard, kv::ReadResult& page) {
-  const sharding::SlotRange slots = page.slot_range.value();
-  merged_.view_slot_ranges.push_back(slots);
-  slots_ += slots.last.value - slots.first.value + 1U;
-  std::ranges::move(page.rows, std::back_inserter(merged_.rows));
-  if (page.resume_key.has_value())
-    unfinished_.push_back({shard, slots, *std::move(page.resume_key)});
+size_t MergedPage::Add(ShardId shard, const sharding::SlotRange& slots,
+                       std::span<std::optional<kv::Row>> rows,
+                       std::optional<std::string> resume_key) {
+  merged_.covered_slots.push_back(slots);
+  slots_ += slots.size();
+  if (resume_key.has_value()) unfinished_.push_back({shard, slots, *std::move(resume_key)});
+  size_t bytes = 0;
+  for (std::optional<kv::Row>& row : rows) {
+    bytes += row->key.size() + row->value.size();
+    merged_.rows.push_back(std::move(row));
+  }
+  return bytes;
 }
 
 std::vector<MergedPage::Unfinished>::iterator MergedPage::EarliestEnd() {
@@ -52,7 +57,7 @@ std::optional<ShardId> MergedPage::RemoveShortPart() {
   // The keys of a slot must come from one state.
   std::erase_if(merged_.rows,
                 [&](const auto& row) { return end->slots.Contains(sharding::SlotOf(row->key)); });
-  std::erase(merged_.view_slot_ranges, end->slots);
+  std::erase(merged_.covered_slots, end->slots);
   const ShardId shard = end->shard;
   unfinished_.erase(end);
   return shard;
@@ -64,18 +69,13 @@ kv::ReadResult MergedPage::Finish() && {
     std::erase_if(rows, [&](const auto& row) { return !IsWithin(*end, row->key); });
     merged_.resume_key = std::move(end->resume_key);
   }
-  std::ranges::sort(rows,
-                    [this](const auto& a, const auto& b) { return ComesBefore(a->key, b->key); });
-  size_t fit = 0;
-  for (size_t bytes = 0;
-       fit < rows.size() && fit < whole_.max_rows && (fit == 0 || bytes < whole_.max_bytes);
-       ++fit) {
-    bytes += rows[fit]->key.size() + rows[fit]->value.size();
+  const auto row_of = [](const std::optional<kv::Row>& row) -> const kv::Row& { return *row; };
+  if (auto end =
+          sharding::CutToPage(rows, whole_.reverse, {whole_.max_rows, whole_.max_bytes}, row_of)) {
+    merged_.resume_key = std::move(end);
   }
-  if (fit < rows.size()) merged_.resume_key = rows[whole_.reverse ? fit - 1 : fit]->key;
-  rows.resize(fit);
-  std::ranges::sort(merged_.view_slot_ranges, {}, &sharding::SlotRange::first);
-  sharding::JoinAdjacent(merged_.view_slot_ranges);
+  std::ranges::sort(merged_.covered_slots, {}, &sharding::SlotRange::first);
+  sharding::JoinAdjacent(merged_.covered_slots);
   return std::move(merged_);
 }
 

@@ -4,6 +4,7 @@
 
 #include <cstddef>
 #include <optional>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -21,16 +22,17 @@ class MergedPage {
 
   // What to ask at first of a shard with so many slots: rarely too little, if keys are spread
   // evenly.
-  static kv::ScanPage ShareOf(const kv::ScanPage& whole, size_t slots);
+  static kv::ScanPage PartFor(const kv::ScanPage& whole, size_t slots);
 
   // `whole` outlives this.
   explicit MergedPage(const kv::ScanPage& whole) : whole_(whole) {}
 
-  // The page's slots must be new.
-  void Add(ShardId shard, kv::ReadResult& page);
+  // Takes the rows, and returns their size. The slots must be new.
+  size_t Add(ShardId shard, const sharding::SlotRange& slots,
+             std::span<std::optional<kv::Row>> rows, std::optional<std::string> resume_key);
   // If one shard ends the page much too early, removes its part and returns that shard.
   std::optional<ShardId> RemoveShortPart();
-  bool empty() const { return merged_.view_slot_ranges.empty(); }
+  bool empty() const { return merged_.covered_slots.empty(); }
   kv::ReadResult Finish() &&;
 
  private:

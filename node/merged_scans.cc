@@ -1,9 +1,11 @@
 #include "node/merged_scans.h"
 
 #include <algorithm>
+#include <span>
 #include <utility>
 
 #include "base/limit.h"
+#include "kv/shared_scan.h"
 #include "node/api/errors.h"
 #include "node/merged_page.h"
 #include "node/replica/replica.h"
@@ -25,7 +27,7 @@ struct MergedScans::Scan {
   PendingRead read;
   const kv::ScanPage& whole = std::get<kv::ScanPage>(read.request.read.operation);
   MergedPage page{whole};
-  std::shared_ptr<const kv::ScanPage> of_shard;  // what each shard is asked for
+  std::shared_ptr<kv::SharedScan> of_shard;  // what each shard is asked for
   size_t awaited = 0;
   size_t bytes = 0;
   bool has_asked_again = false;
@@ -55,11 +57,10 @@ void MergedScans::StartWaiting() {
   if (replicas.size() == 1) replicas.clear();
   size_t widest = 0;
   for (const Replica* const replica : replicas) {
-    const sharding::SlotRange& slots = replica->descriptor().slot_range;
-    widest = std::max<size_t>(widest, slots.last.value - slots.first.value + 1U);
+    widest = std::max<size_t>(widest, replica->descriptor().slot_range.size());
   }
   for (const std::shared_ptr<Scan>& scan : scans) {
-    scan->of_shard = std::make_shared<kv::ScanPage>(MergedPage::ShareOf(scan->whole, widest));
+    scan->of_shard = std::make_shared<kv::SharedScan>(MergedPage::PartFor(scan->whole, widest));
     ++scan->awaited;  // a replica may answer at once
   }
   for (Replica* const replica : replicas) {
@@ -96,16 +97,21 @@ void MergedScans::Ask(Replica& replica, Scans scans) {
 }
 
 void MergedScans::OnPages(ShardId shard, const Scans& scans, ReadReply& reply) {
-  std::vector<kv::ReadResult>& pages = reply.result.pages;
+  kv::ReadResult& result = reply.result;
+  size_t first_row = 0;
   for (size_t i = 0; i < scans.size(); ++i) {
     Scan& scan = *scans[i];
-    if (i < pages.size() && pages[i].locked_by == kv::kNoLockHolder &&
-        held_bytes_ < context_.options.max_pending_bytes / 4) {
-      const size_t bytes = pages[i].ByteSize();
-      scan.bytes += bytes;
-      held_bytes_ += bytes;
-      scan.page.Add(shard, pages[i]);
-      scan.read.milestones = reply.milestones;
+    if (i < result.parts.size()) {
+      kv::PagePart& part = result.parts[i];
+      const auto rows = std::span(result.rows).subspan(first_row, part.rows);
+      first_row += part.rows;
+      if (!part.is_locked && held_bytes_ < context_.options.max_pending_bytes / 4) {
+        const size_t bytes =
+            scan.page.Add(shard, result.slot_range.value(), rows, std::move(part.resume_key));
+        scan.bytes += bytes;
+        held_bytes_ += bytes;
+        scan.read.milestones = reply.milestones;
+      }
     }
     if (--scan.awaited == 0) Finish(scans[i]);
   }
@@ -119,7 +125,7 @@ void MergedScans::Finish(const std::shared_ptr<Scan>& scan) {
     if (Replica* const replica = shard ? locator_.ReplicaFor({.shard = *shard}, "") : nullptr;
         replica != nullptr && replica->HasLeader()) {
       scan->of_shard =
-          std::make_shared<kv::ScanPage>(MergedPage::ShareOf(scan->whole, sharding::kSlotCount));
+          std::make_shared<kv::SharedScan>(MergedPage::PartFor(scan->whole, sharding::kSlotCount));
       return Ask(*replica, {scan});
     }
   }

@@ -89,20 +89,12 @@ ScanMerge::Page ScanMerge::Merge() {
 
 void ScanMerge::Cut() {
   std::erase_if(rows_, [this](const ScanRow& row) { return !IsInRange(row.key); });
-  // They are a few pages at most: sorting them is as good as merging the shards' orders.
-  std::sort(rows_.begin(), rows_.end(), [this](const ScanRow& a, const ScanRow& b) {
-    return range_.reverse ? b.key < a.key : a.key < b.key;
-  });
-  held_bytes_ = 0;
-  size_t fit = 0;
-  while (fit < rows_.size() && fit < limits_.rows && (fit == 0 || held_bytes_ < limits_.bytes)) {
-    held_bytes_ += rows_[fit].key.size() + rows_[fit].value.size();
-    ++fit;
+  if (std::optional<std::string> end = CutToPage(rows_, range_.reverse, limits_)) {
+    ends_early_ = true;
+    Bound() = *std::move(end);
   }
-  if (fit == rows_.size()) return;
-  ends_early_ = true;
-  Bound() = range_.reverse ? rows_[fit - 1].key : rows_[fit].key;
-  rows_.resize(fit);
+  held_bytes_ = 0;
+  for (const ScanRow& row : rows_) held_bytes_ += row.key.size() + row.value.size();
 }
 
 }  // namespace flotilla::sharding

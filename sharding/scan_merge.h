@@ -13,9 +13,13 @@
 #ifndef FLOTILLA_SHARDING_SCAN_MERGE_H_
 #define FLOTILLA_SHARDING_SCAN_MERGE_H_
 
+#include <algorithm>
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
+#include <string_view>
+#include <utility>
 #include <vector>
 
 #include "sharding/slot.h"
@@ -50,6 +54,32 @@ struct PageLimits {
 // What to ask of each of so many shards: half as much again as its share, because the page ends
 // where the first shard's ends, but not so little that the way there costs more than the rows.
 PageLimits ShareOf(const PageLimits& page, size_t shards);
+
+// Sorts the rows into scan order, and drops those that do not fit into a page. Returns the resume
+// key if it has dropped any. `row_of` gives the key and the value of an element.
+template <typename Row, typename RowOf = std::identity>
+std::optional<std::string> CutToPage(std::vector<Row>& rows, bool reverse, const PageLimits& limits,
+                                     RowOf row_of = {}) {
+  // They are a few pages at most: sorting them is as good as merging the shards' orders.
+  std::vector<std::pair<std::string_view, Row*>> order;
+  order.reserve(rows.size());
+  for (Row& row : rows) order.emplace_back(row_of(row).key, &row);
+  std::sort(order.begin(), order.end());
+  if (reverse) std::reverse(order.begin(), order.end());
+  std::vector<Row> page;
+  page.reserve(rows.size());
+  std::optional<std::string> resume_key;
+  for (uint64_t bytes = 0; const auto& [key, row] : order) {
+    if (!page.empty() && (page.size() >= limits.rows || bytes >= limits.bytes)) {
+      resume_key = row_of(reverse ? page.back() : *row).key;
+      break;
+    }
+    bytes += key.size() + row_of(*row).value.size();
+    page.push_back(std::move(*row));
+  }
+  rows = std::move(page);
+  return resume_key;
+}
 
 class ScanMerge {
  public:

@@ -39,6 +39,7 @@ struct SlotRange {
   Slot first{0};
   Slot last{kSlotCount - 1};
 
+  uint32_t size() const { return last.value - first.value + 1U; }
   bool HasAllSlots() const { return first.value == 0 && last.value == kSlotCount - 1; }
   bool Contains(Slot slot) const { return first <= slot && slot <= last; }
   // Whether a split just before `slot` leaves two non-empty slot ranges.

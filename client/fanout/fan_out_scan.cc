@@ -72,8 +72,8 @@ Scan FanOutScan::PartWithin(const sharding::PageLimits& limits) const {
 }
 
 std::vector<FanOut::Part> FanOutScan::PartsForNodes(const RouteTable& routes, ScanRoute route) {
-  // Each of so few nodes usually has all shards, and so few shards take less time than the
-  // messages.
+  // In a cluster this small, one node has every shard, and reads them faster than the client could
+  // ask the other nodes.
   FLOTILLA_LIMIT(size_t, kFewNodes, 3, 1);
   FLOTILLA_LIMIT(size_t, kFewShards, 32, 1);
   std::map<std::string_view, std::vector<sharding::SlotRange>> led;

@@ -63,11 +63,13 @@ ShardPage DecodeInto(v1::ScanResponse& response) {
         SlotRangeOf(response.state().slots().first_slot(), response.state().slots().last_slot());
   }
   page.lag = LagOf(response.state());
+  page.merged_slots.reserve(static_cast<size_t>(response.merged_slots_size()));
   for (const v1::SlotRange& slots : response.merged_slots()) {
     const std::optional<sharding::SlotRange> next =
         SlotRangeOf(slots.first_slot(), slots.last_slot());
+    // The scan fails on a page that names no slots.
     if (!next || (!page.merged_slots.empty() && next->first <= page.merged_slots.back().last))
-      break;
+      return {};
     page.merged_slots.push_back(*next);
   }
   return page;

@@ -16,6 +16,7 @@
 #include "kv/rows/key_rows.h"
 #include "kv/rows/leases.h"
 #include "kv/rows/rows.h"
+#include "kv/shared_scan.h"
 #include "kv/typed_results.h"
 
 namespace flotilla::kv {
@@ -141,15 +142,21 @@ class Reader {
   }
 
   // The pages share one iterator.
-  absl::Status ReadPages(const std::vector<std::shared_ptr<const ScanPage>>& pages) {
+  absl::Status ReadPages(const std::vector<std::shared_ptr<SharedScan>>& pages) {
     FLOTILLA_LIMIT(uint64_t, kMaxBytesOfPages, 2 << 20, 1);
-    result_.pages.reserve(pages.size());
-    for (size_t i = 0; i < pages.size() && bytes_ < kMaxBytesOfPages; ++i) {
-      Reader reader(state_, as_of_, keyspace_, locks_, result_.pages.emplace_back());
-      reader.iterator_ = std::move(iterator_);
-      FLOTILLA_RETURN_IF_ERROR(reader(*pages[i]));
-      iterator_ = std::move(reader.iterator_);
-      bytes_ += reader.bytes_;
+    result_.parts.reserve(pages.size());
+    for (uint64_t bytes = 0; const std::shared_ptr<SharedScan>& scan : pages) {
+      const ScanPage& page = scan->page();
+      shared_end_ = scan->end();
+      earlier_rows_ = result_.rows.size();
+      bytes_ = visited_ = 0;
+      FLOTILLA_RETURN_IF_ERROR((*this)(page));
+      if (result_.resume_key.has_value() && Full(page)) scan->OnFullPart(*result_.resume_key);
+      result_.parts.push_back({result_.rows.size() - earlier_rows_,
+                               std::exchange(result_.resume_key, std::nullopt),
+                               std::exchange(result_.locked_by, kNoLockHolder) != kNoLockHolder});
+      bytes += bytes_;
+      if (bytes >= kMaxBytesOfPages) break;
     }
     return absl::OkStatus();
   }
@@ -182,7 +189,7 @@ class Reader {
   }
 
   void Locked(LockHolder holder, const std::string& key) {
-    result_.rows.clear();
+    result_.rows.resize(earlier_rows_);
     result_.locked_by = holder;
     result_.resume_key = key;
   }
@@ -219,10 +226,9 @@ class Reader {
   }
 
   absl::Status ScanUp(const ScanPage& page, storage::RowIterator& rows) {
-    const std::string end = End(page);
-    for (rows.Seek(DataRowKey(keyspace_, page.from)); rows.Valid() && rows.key() < end;
-         rows.Next()) {
-      if (Full(page)) {
+    SetBounds(page);
+    for (rows.Seek(begin_); rows.Valid() && rows.key() < end_; rows.Next()) {
+      if (Full(page) || (shared_end_ != nullptr && UserKey(rows.key()) >= *shared_end_)) {
         result_.resume_key = std::string(UserKey(rows.key()));
         return absl::OkStatus();
       }
@@ -232,12 +238,15 @@ class Reader {
   }
 
   absl::Status ScanDown(const ScanPage& page, storage::RowIterator& rows) {
-    const std::string begin = DataRowKey(keyspace_, page.from);
-    const std::string end = End(page);
+    SetBounds(page);
     std::string last_key;
-    rows.SeekForPrev(end);
-    if (rows.Valid() && rows.key() == end) rows.Prev();
-    for (; rows.Valid() && rows.key() >= begin; rows.Prev()) {
+    rows.SeekForPrev(end_);
+    if (rows.Valid() && rows.key() == end_) rows.Prev();
+    for (; rows.Valid() && rows.key() >= begin_; rows.Prev()) {
+      if (shared_end_ != nullptr && UserKey(rows.key()) < *shared_end_) {
+        result_.resume_key = *shared_end_;
+        return absl::OkStatus();
+      }
       if (Full(page)) {
         result_.resume_key = std::move(last_key);
         return absl::OkStatus();
@@ -248,16 +257,19 @@ class Reader {
     return rows.status();
   }
 
-  std::string End(const ScanPage& page) const {
-    return page.to.empty() ? DataRowsEnd(keyspace_) : DataRowKey(keyspace_, page.to);
+  // Reuses the memory of the last page's bounds.
+  void SetBounds(const ScanPage& page) {
+    const std::string prefix = DataRowKey(keyspace_, "");
+    begin_.assign(prefix).append(page.from);
+    end_.assign(page.to.empty() ? DataRowsEnd(keyspace_) : prefix).append(page.to);
   }
 
   bool Full(const ScanPage& page) const {
     if (visited_ >= kMaxRowsVisited) return true;
     if (page.count_only) return false;
-    return result_.rows.size() >= std::min<size_t>(page.max_rows, as_of_.limits.max_page_rows) ||
-           (bytes_ >= std::min<uint64_t>(page.max_bytes, as_of_.limits.max_page_bytes) &&
-            !result_.rows.empty());
+    const size_t rows = result_.rows.size() - earlier_rows_;
+    return rows >= std::min<size_t>(page.max_rows, as_of_.limits.max_page_rows) ||
+           (bytes_ >= std::min<uint64_t>(page.max_bytes, as_of_.limits.max_page_bytes) && rows > 0);
   }
 
   // Takes the row that the iterator stands on into the page, if the shard owns it.
@@ -287,8 +299,13 @@ class Reader {
   ReadResult& result_;
   std::unique_ptr<storage::RowIterator> iterator_;
   std::vector<std::string> keys_of_lease_;
-  uint64_t bytes_ = 0;    // in the answer
-  uint32_t visited_ = 0;  // rows looked at
+  // These describe the current page. Its row keys are in [begin_, end_).
+  std::string begin_;
+  std::string end_;
+  const std::string* shared_end_ = nullptr;
+  size_t earlier_rows_ = 0;  // of other pages in the result
+  uint64_t bytes_ = 0;       // in the answer
+  uint32_t visited_ = 0;     // rows looked at
 };
 
 }  // namespace
@@ -299,7 +316,6 @@ size_t ReadResult::ByteSize() const {
     if (row.has_value()) bytes += row->key.size() + row->value.size();
   }
   for (const ChangePage& page : change_pages) bytes += page.ByteSize();
-  for (const ReadResult& page : pages) bytes += page.ByteSize();
   return bytes;
 }
 

@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "base/limit.h"
 #include "kv/redis/commands.h"
+#include "kv/shared_scan.h"
 #include "node/state/applier.h"
 #include "storage/empty_row_iterator.h"
 
@@ -95,7 +96,8 @@ std::shared_ptr<const std::vector<kv::ReadRequest>> Applier::Read(
   reading->done = std::move(done);
   if (in_place_bytes != nullptr && IsIdle()) ReadInPlace(*reading, *in_place_bytes);
   if (reading->executed < reading->reads.size()) {
-    for (const kv::ReadRequest& read : reading->reads) {
+    for (kv::ReadRequest& read : reading->reads) {
+      for (auto& page : read.pages) page = std::make_shared<kv::SharedScan>(*page);
       const auto* const scan = std::get_if<kv::ScanView>(&read.operation);
       if (scan != nullptr) reading->views[scan->view] = views_.Find(scan->view);
     }

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <map>
+#include <memory>
 #include <string>
 #include <vector>
 
@@ -10,6 +11,7 @@
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "kv/rows/rows.h"
+#include "kv/shared_scan.h"
 #include "tests/kv/shard_fixture.h"
 
 namespace flotilla::kv {
@@ -408,6 +410,21 @@ TEST(RandomScans, CountAsManyRowsAsThereAre) {
       ASSERT_EQ(rows.Read(page).count, rows.Expected(page).size());
     }
   }
+}
+
+TEST_F(ReadOfLetters, ASharedScanStopsAtTheSecondEarliestEndOfOtherShards) {
+  const auto up = std::make_shared<SharedScan>(ScanPage());
+  const auto down = std::make_shared<SharedScan>(ScanPage{.reverse = true});
+  const auto two_rows = std::make_shared<SharedScan>(ScanPage{.max_rows = 2});
+  for (const char* end : {"d", "z", "0", "b"}) {
+    up->OnFullPart(end);
+    down->OnFullPart(end);
+  }
+  two_rows->OnFullPart("0");
+  const ReadResult result = shard_.Read({.operation = ScanPage(), .pages = {up, down, two_rows}});
+  EXPECT_THAT(Keys(result), ElementsAre("a", "e", "d", "a", "b"));
+  EXPECT_THAT(result.parts, ElementsAre(PagePart{1, "b"}, PagePart{2, "d"}, PagePart{2, "c"}));
+  EXPECT_THAT(two_rows->end(), testing::Pointee(std::string("c")));
 }
 
 }  // namespace

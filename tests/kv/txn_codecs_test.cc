@@ -52,7 +52,7 @@ std::vector<Codec> TxnCodecs() {
        EncodeResult({.code = ResultCode::kPrepared,
                      .votes = {{id, position, ResultCode::kOverflow, {4}, 6}}}),
        Recode<DecodeResult, EncodeResult>},
-      {"read_result_with_view", EncodeReadResult({.count = 8, .view_slot_ranges = {slots}}),
+      {"read_result_with_view", EncodeReadResult({.count = 8, .covered_slots = {slots}}),
        Recode<DecodeReadResult, EncodeReadResult>},
       {"later_change_row", EncodeChangeRow({5, {Change::Type::kPut, 9, {"k", "v", 7, 7}, 11}}),
        Recode<DecodeChangeRow, EncodeChangeRow>}};

@@ -5,10 +5,8 @@ from mutants import JUDGED, mutant
 MUTANTS = [
     mutant("full_page_loses_a_row",
            "A page that is full of bytes goes on behind the first row that had no place.",
-           "sharding/scan_merge.cc",
-           "  Bound() = range_.reverse ? rows_[fit - 1].key : rows_[fit].key;\n",
-           "  Bound() = range_.reverse ? rows_[fit - 1].key : rows_[fit].key;\n"
-           "  if (held_bytes_ >= limits_.bytes && !range_.reverse) Bound() += '\\0';\n"),
+           "sharding/scan_merge.h", "      break;\n",
+           "      if (bytes >= limits.bytes && !reverse) *resume_key += '\\0';\n      break;\n"),
     mutant("sessions_are_as_old_as_the_shard_after_a_restart",
            "A replica that was opened again does not know when its sessions were used last.",
            "kv/sessions/sessions.cc",

@@ -55,7 +55,7 @@ MUTANTS = [
     mutant("scan_down_includes_the_end",
            "A scan from the top down begins with the key at which it should not.",
            "kv/apply/read.cc",
-           "    if (rows.Valid() && rows.key() == end) rows.Prev();\n", "",
+           "    if (rows.Valid() && rows.key() == end_) rows.Prev();\n", "",
            JUDGED + ("does not stay in order or range",)),
     mutant("delete_page_goes_on_too_late",
            "The next page of a delete-range begins behind the first key that was left.",

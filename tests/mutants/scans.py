@@ -34,9 +34,7 @@ MUTANTS = [
         name="token_skips_a_key",
         wrong="A page from the top down that was cut goes on below the first key left out.",
         changes=(
-            Change("sharding/scan_merge.cc",
-                   "range_.reverse ? rows_[fit - 1].key : rows_[fit].key;",
-                   "rows_[fit].key;"),
+            Change("sharding/scan_merge.h", "reverse ? page.back() : *row", "*row"),
         ),
         expected=("not linearizable",)),
 ]

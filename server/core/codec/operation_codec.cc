@@ -207,7 +207,7 @@ void ToProto(Served<kv::ScanPage> scan, v1::PipelineResult* out) {
         sharding::EncodePageToken(scan.range_fingerprint, *result.resume_key));
     response->set_resume_key(*std::move(result.resume_key));
   }
-  for (const sharding::SlotRange& slots : result.view_slot_ranges)
+  for (const sharding::SlotRange& slots : result.covered_slots)
     EncodeSlotRange(slots, response->add_merged_slots());
   EncodeState(scan.reply, response->mutable_state());
 }

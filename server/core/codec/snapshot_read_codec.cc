@@ -63,7 +63,7 @@ void EncodeSnapshotPage(const AnswerContext& answer, kv::ReadResult& result,
                         v1::ScanResponse* page) {
   for (std::optional<kv::Row>& row : result.rows) EncodeRow(*std::move(row), page->add_rows());
   page->set_count(result.count);
-  const Snapshot snapshot{answer.view, std::move(result.view_slot_ranges)};
+  const Snapshot snapshot{answer.view, std::move(result.covered_slots)};
   page->set_snapshot_token(EncodeSnapshotToken(snapshot, FirstPageToken(answer.range_fingerprint)));
   if (!result.resume_key.has_value()) return;
   page->set_next_page_token(EncodeSnapshotToken(

@@ -195,7 +195,7 @@ class SnapshotPage final : public std::enable_shared_from_this<SnapshotPage>, pr
       }
       reply.result.count = merged.count;
       reply.result.resume_key = std::move(merged.resume_key);
-      reply.result.view_slot_ranges = use_.snapshot.slot_ranges;
+      reply.result.covered_slots = use_.snapshot.slot_ranges;
     }
     account_.Release(account_.held());
     const bool is_last =

@@ -20,7 +20,7 @@ namespace flotilla::server {
 void GetAtOneMoment(node::Node& node, Executor& executor, const Clock& clock,
                     node::ReadRequest request, node::ReadDone done);
 
-// Gets the page, whose result has the snapshot's `view_slot_ranges`, and the number of the view.
+// Gets the page, whose result has the snapshot's `covered_slots`, and the number of the view.
 // Returns whether the caller is sent that page.
 using SnapshotPageDone = absl::AnyInvocable<bool(node::ReadReply reply, uint64_t view)>;
 

@@ -88,7 +88,7 @@ class SnapshotStream final : public AnswerSink,
     if (!ErrorOf(answer).ok()) return RetryOrFail(ErrorOf(answer));
     page_deadline_.reset();
     kv::ReadResult& result = std::get<node::ReadReply>(answer.reply).result;
-    snapshot_ = {answer.context.view, std::move(result.view_slot_ranges)};
+    snapshot_ = {answer.context.view, std::move(result.covered_slots)};
     v1::SnapshotScanResponse page;
     page.set_range(static_cast<uint32_t>(range_));
     for (std::optional<kv::Row>& row : result.rows) EncodeRow(*std::move(row), page.add_rows());

@@ -111,7 +111,7 @@ class NodeTransactions : public testing::Test {
 
   ReadReply OpenSnapshot() { return rig_.Read(1, {.operation = kv::OpenSnapshot{{{"", ""}}}}); }
   ReadReply ReadView(uint64_t node, const kv::ReadResult& opened, size_t shard) {
-    const kv::ScanView scan{opened.count, {.slots = opened.view_slot_ranges.at(shard)}};
+    const kv::ScanView scan{opened.count, {.slots = opened.covered_slots.at(shard)}};
     return rig_.Read(node, {.operation = scan}, ReadLevel::kStale);
   }
 
@@ -195,7 +195,7 @@ TEST_F(NodeTransactions, AMergedPageLeavesOutAShardWhoseFirstKeyIsLocked) {
   PrepareOrphan(KeyIn(1));
   const kv::ScanPage page{.from = KeyIn(1), .slots = sharding::SlotRange(), .merge_slots = {{}}};
   const std::vector<sharding::SlotRange> others = {{{0}, {4095}}, {{8192}, {16383}}};
-  EXPECT_EQ(rig_.Read(1, {.operation = page}).result.view_slot_ranges, others);
+  EXPECT_EQ(rig_.Read(1, {.operation = page}).result.covered_slots, others);
 }
 
 TEST_F(NodeTransactions, AMergedPageIsFullEvenIfOneShardHasAllItsKeys) {
@@ -208,7 +208,7 @@ TEST_F(NodeTransactions, AMergedPageIsFullEvenIfOneShardHasAllItsKeys) {
                             .slots = sharding::SlotRange(),
                             .merge_slots = {{}}};
     const kv::ReadResult merged = rig_.Read(1, {.operation = page}).result;
-    EXPECT_EQ(merged.view_slot_ranges, page.merge_slots);
+    EXPECT_EQ(merged.covered_slots, page.merge_slots);
     EXPECT_EQ(merged.rows.size(), 30U);
     EXPECT_EQ(merged.resume_key, reverse ? "{tag}20" : "{tag}40");
   }
@@ -318,7 +318,7 @@ TEST_F(NodeTransactions, AViewSurvivesANodeAndLastsWhileItIsRead) {
   // No node has the views of the other shards.
   EXPECT_EQ(ReadView(3, opened, 1).result.rows.size(), 1U);
   EXPECT_EQ(ReadView(3, opened, 2).error.reason, Reason::kSnapshotLost);
-  rig_.Write(1, {.operation = kv::DropView{opened.view_slot_ranges[1].first, opened.count}});
+  rig_.Write(1, {.operation = kv::DropView{opened.covered_slots[1].first, opened.count}});
   ASSERT_TRUE(rig_.RunUntil([this] { return rig_.Converged(); }));
   Pass(std::chrono::seconds(1));
   EXPECT_EQ(ReadView(1, opened, 1).error.reason, Reason::kSnapshotLost);
@@ -344,7 +344,7 @@ TEST_F(NodeTransactions, AnOldViewSurvivesRollingRestartsAndLeavesNoFiles) {
   }
   const auto saved = [this] { return rig_.machine(1).disk().List("/data/views").value().size(); };
   EXPECT_GT(saved(), 0U);
-  for (const sharding::SlotRange& slot_range : opened.view_slot_ranges) {
+  for (const sharding::SlotRange& slot_range : opened.covered_slots) {
     rig_.Write(1, {.operation = kv::DropView{slot_range.first, opened.count}});
   }
   EXPECT_TRUE(rig_.RunUntil([&] { return saved() == 0; }));

@@ -43,7 +43,7 @@ class AcrossShardsTest : public testing::Test {
     node_.on_read = [this](const node::ReadRequest& request, node::ReadDone done) {
       ++reads_;
       const auto* const scan = std::get_if<kv::ScanView>(&request.read.operation);
-      if (scan == nullptr) return done({.result = {.count = 77, .view_slot_ranges = shards_}});
+      if (scan == nullptr) return done({.result = {.count = 77, .covered_slots = shards_}});
       EXPECT_EQ(scan->view, 77U);
       node::ReadReply reply{.error = page_error_, .result = {.slot_range = scan->page.slots}};
       for (const std::string key : {"b", "c"}) {
