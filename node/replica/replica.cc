@@ -369,7 +369,11 @@ void Replica::OnApplied(absl::StatusOr<Applier::Applied> applied) {
   requests_.WakeWaiters(applied->deleted_keys);
   membership_.SettleWaiters();
   splitter_.OnApplied(std::move(applied->draft));
-  if (applied->page != nullptr) scrubber_.OnPage(std::move(applied->page));
+  if (applied->page != nullptr) {
+    // The next page waits for the followers' digests of this one.
+    if (IsLeader()) shared_.core.AnnounceCommit();
+    scrubber_.OnPage(std::move(applied->page));
+  }
   trimmer_.OnApplied(*applied);
   // A snapshot holds the flushed state, which would go on including the other half of a split.
   if (ends_sweep) trimmer_.EnsureFlushed(shared_.applied.index);
