@@ -1,6 +1,9 @@
 #include "client/shell/grpc_event_loop.h"
 
+#include <pthread.h>
+
 #include <algorithm>
+#include <cstdint>
 
 #include "base/check.h"
 #include "base/posix/posix_clock.h"
@@ -24,6 +27,22 @@ constexpr Duration kDrainTime = std::chrono::milliseconds(200);
 gpr_timespec After(Duration wait) {
   return gpr_time_add(gpr_now(GPR_CLOCK_MONOTONIC),
                       gpr_time_from_nanos(wait.count(), GPR_TIMESPAN));
+}
+
+// A program may call from a small thread, or from a fiber whose stack has an unknown size.
+bool HasStackForGrpc() {
+  constexpr size_t kNeededBytes = 256 << 10;
+  thread_local void* lowest = nullptr;
+  thread_local size_t size = 0;
+  thread_local bool has_asked = false;
+  if (pthread_attr_t thread;
+      !std::exchange(has_asked, true) && pthread_getattr_np(pthread_self(), &thread) == 0) {
+    pthread_attr_getstack(&thread, &lowest, &size);
+    pthread_attr_destroy(&thread);
+  }
+  const uintptr_t left =
+      reinterpret_cast<uintptr_t>(__builtin_frame_address(0)) - reinterpret_cast<uintptr_t>(lowest);
+  return left >= kNeededBytes && left < size;
 }
 
 }  // namespace
@@ -141,7 +160,7 @@ void GrpcEventLoop::Recall() {
 
 bool GrpcEventLoop::RunOnThisThread(absl::FunctionRef<void()> start,
                                     absl::FunctionRef<bool()> is_done) {
-  if (!is_parked_.load()) return false;
+  if (!is_parked_.load() || !HasStackForGrpc()) return false;
   {
     MutexLock lock(mu_);
     if (!is_parked_.load() || borrower_ != std::thread::id()) return false;

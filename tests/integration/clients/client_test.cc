@@ -2,6 +2,7 @@
 // test_client.py, which kills nodes meanwhile.
 #include "flotilla/client.h"
 
+#include <pthread.h>
 #include <sys/resource.h>
 
 #include <atomic>
@@ -84,6 +85,22 @@ TEST(RealClusterContract, ALoneBlockingCallerWakesNoOtherThread) {
     fewest = sleeps_of_others() - before;
   }
   EXPECT_LT(fewest, 20);
+}
+
+TEST(RealClusterContract, BlockingCallsFitOnTheSmallestStack) {
+  RealCluster cluster;
+  const auto put = [](void* kv) -> void* {
+    for (int i = 0; i < 60; ++i)
+      EXPECT_TRUE(static_cast<KvClient*>(kv)->Put(std::to_string(i), "v").ok());
+    return nullptr;
+  };
+  pthread_attr_t small;
+  pthread_attr_init(&small);
+  pthread_attr_setstacksize(&small, PTHREAD_STACK_MIN);
+  pthread_t thread{};
+  ASSERT_EQ(pthread_create(&thread, &small, put, &cluster.kv()), 0);
+  pthread_join(thread, nullptr);
+  pthread_attr_destroy(&small);
 }
 
 // These are more watches than one message can create, and than a connection takes calls.
