@@ -1,6 +1,7 @@
 #include "node/placement/balancer.h"
 
 #include <algorithm>
+#include <array>
 #include <string>
 #include <utility>
 
@@ -84,6 +85,13 @@ bool IsYoung(const kv::OperationRecord& record, const ClusterReports& reports) {
   return record.cause == kAskedFor && age < reports.now - reports.leading_since;
 }
 
+bool IsOptional(const kv::OperationRecord& record) {
+  using sharding::Cause;
+  return std::ranges::any_of(
+      std::array{Cause::kRule, Cause::kReplicaBalance, Cause::kByteBalance, Cause::kLoadBalance},
+      [&](Cause cause) { return record.cause == ToString(cause); });
+}
+
 StepUnderWay UnderWay(const kv::OperationRecord& record, MonoTime now) {
   StepUnderWay under_way;
   under_way.step = record.step;
@@ -93,6 +101,7 @@ StepUnderWay UnderWay(const kv::OperationRecord& record, MonoTime now) {
   under_way.configuration = record.configuration;
   under_way.voters = record.voters;
   under_way.requested = record.cause == kAskedFor;
+  under_way.optional = IsOptional(record);
   return under_way;
 }
 

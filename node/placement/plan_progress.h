@@ -34,6 +34,8 @@ struct StepUnderWay {
   ShardId child;  // of a split
   // An operator has chosen the step, and not the planner.
   bool requested = false;
+  // The step only improves the placement. Repairs, drains and requested steps are not optional.
+  bool optional = false;
   // The step's record in the metadata shard. None for a leadership transfer, or until the record is
   // durable.
   kv::OperationId operation;

@@ -1,5 +1,7 @@
 #include "node/placement/step_end.h"
 
+#include <algorithm>
+
 #include "base/limit.h"
 
 namespace flotilla::node {
@@ -40,6 +42,16 @@ std::optional<StepEnd> EndOfCancelled(const StepUnderWay& under_way,
   return StepEnd{OperationState::kFailed, "it could not be undone in time"};
 }
 
+// The planner moves no divergent shard, because the replica that leaves may be the only sound one.
+// But the alarm can arrive after the plan. A move can be given up until its new replica votes.
+bool MustYieldToAlarm(const StepUnderWay& under_way, const ShardReport& shard) {
+  const auto* const move = std::get_if<sharding::MoveReplica>(&under_way.step);
+  if (move == nullptr || !under_way.optional || !shard.divergent) return false;
+  return std::ranges::none_of(shard.claim.configuration.replicas, [move](const auto& replica) {
+    return replica.node == move->to && replica.role != sharding::ReplicaRole::kLearner;
+  });
+}
+
 }  // namespace
 
 std::optional<StepEnd> EndOf(const StepUnderWay& under_way, const ShardReport* shard, MonoTime now,
@@ -49,6 +61,9 @@ std::optional<StepEnd> EndOf(const StepUnderWay& under_way, const ShardReport* s
   if (IsDone(under_way, shard->claim)) return StepEnd{OperationState::kSucceeded, ""};
   if (IsOvertaken(under_way, shard->claim)) {
     return StepEnd{OperationState::kFailed, "the shard was changed otherwise meanwhile"};
+  }
+  if (MustYieldToAlarm(under_way, *shard)) {
+    return StepEnd{OperationState::kCancelled, "the shard's replicas differ"};
   }
   const NodeId to = BeneficiaryOf(under_way.step);
   if (!to.is_none() && !is_up(to)) {

@@ -213,13 +213,8 @@ void Scrubber::OnReport(const DigestReport& report) {
   if (report.index <= newest.index) return;
   newest = report;
   leader_->silent.erase(report.from);
-  // At one page for each tick, a large shard would take hours.
+  // Waiting for the next tick would limit a pass to one page per tick, whatever its rate.
   if (!IsLeader() || !HasLeaderStateFor(port_.core.term()) || !leader_->pending_page) return;
-  // A difference waits for the tick, since only a tick can report it to the metadata leader.
-  const auto differs = [&](const auto& other) {
-    return other.second.index == report.index && other.second.digest != report.digest;
-  };
-  if (std::ranges::any_of(leader_->reports, differs)) return;
   JudgeWhenAnswered();
   if (!leader_->pending_page.has_value() && !leader_->pass->has_ended()) ProposePageWhenDue();
 }

@@ -101,10 +101,14 @@ TEST(NodeBalancer, ANewNodeGetsItsShareAndNoMore) {
   EXPECT_EQ(rig.Get(4, Lower()), "kept");
 }
 
+// The seed decides whether the last alarm reaches the balancer before or after it has begun a move.
+using NodeBalancerWithSeed = testing::TestWithParam<uint64_t>;
+INSTANTIATE_TEST_SUITE_P(Seeds, NodeBalancerWithSeed, testing::Range<uint64_t>(1, 4));
+
 // A move could remove the only sound replica.
-TEST(NodeBalancer, AShardStaysInPlaceWhileItsReplicasDiffer) {
+TEST_P(NodeBalancerWithSeed, AShardStaysInPlaceWhileItsReplicasDiffer) {
   constexpr uint32_t kShards = 4;
-  NodeRig rig(1, 4, 3, [](NodeOptions& options) {
+  NodeRig rig(GetParam(), 4, 3, [](NodeOptions& options) {
     Balanced(kShards)(options);
     options.scrub_interval = seconds(20);
   });
@@ -133,6 +137,9 @@ TEST(NodeBalancer, AShardStaysInPlaceWhileItsReplicasDiffer) {
       },
       seconds(120)));
   rig.Start(4);
+  ASSERT_FALSE(
+      rig.RunUntil([&] { return VotersByNode(rig, 4, kShards).contains(4); }, seconds(10)));
+  ASSERT_TRUE(rig.RunUntil([&] { return rig.node(4)->Status().replicas.empty(); }));
   // The alarm must also hold between two leaders.
   for (uint32_t turn = 0; turn < 6 * kShards; ++turn) {
     const ShardId shard(1 + turn % kShards);
