@@ -225,7 +225,9 @@ def fill(node, count):
 
 
 def test_the_deadline_of_a_scan_is_that_of_all_its_pages(make_cluster):
-    node = make_cluster(size=1, flags=("--shards=4",)).start().nodes[0]
+    # With few shards, the node sends pages faster than Python reads them, and the time measured
+    # below would be that of reading the backlog.
+    node = make_cluster(size=1, flags=("--shards=64",)).start().nodes[0]
     fill(node, 20_000)
     request = api.kv.ScanRequest(page_size=1)
     request.header.timeout_ms = 50
