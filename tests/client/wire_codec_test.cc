@@ -142,6 +142,21 @@ TEST(WireCodec, APageSaysWhatItIsOf) {
   EXPECT_EQ(page().slot_range, (sharding::SlotRange{sharding::Slot{5}, sharding::Slot{16383}}));
 }
 
+TEST(WireCodec, AMergedPageCoversNothingUnlessItsSlotsAreValidAndAscending) {
+  const auto ranges_with_second = [](uint32_t first, uint32_t last) {
+    v1::PipelineResult message;
+    message.mutable_scan()->add_merged_slots()->set_last_slot(9);
+    v1::SlotRange& second = *message.mutable_scan()->add_merged_slots();
+    second.set_first_slot(first);
+    second.set_last_slot(last);
+    return std::get<ShardPage>(std::get<Result>(DecodeReply(message).outcome)).merged_slots.size();
+  };
+  EXPECT_EQ(ranges_with_second(10, 16383), 2);
+  EXPECT_EQ(ranges_with_second(9, 20), 0);
+  EXPECT_EQ(ranges_with_second(20, 10), 0);
+  EXPECT_EQ(ranges_with_second(10, 16384), 0);
+}
+
 TEST(WireCodec, ATimeoutIsNeverRoundedToTheServersDefault) {
   const Operation get = Get{"k"};
   OutgoingOperation out = Outgoing(1, get);
