@@ -32,7 +32,7 @@ enum ResultFlag : uint8_t {
   kNamesSlotRange = 1 << 2,
   kHasLease = 1 << 3,
   kHasChanges = 1 << 4,
-  kHasViewSlotRanges = 1 << 5,
+  kHasCoveredSlots = 1 << 5,
 };
 constexpr uint8_t kAllResultFlags = (1 << 6) - 1;
 
@@ -84,7 +84,7 @@ std::string EncodeReadResult(const ReadResult& result) {
   if (result.slot_range.has_value()) flags |= kNamesSlotRange;
   if (result.lease_ttl_ms != 0) flags |= kHasLease;
   if (!result.change_pages.empty()) flags |= kHasChanges;
-  if (!result.covered_slots.empty()) flags |= kHasViewSlotRanges;
+  if (!result.covered_slots.empty()) flags |= kHasCoveredSlots;
   PutFixed8(out, flags);
   PutVarint(out, result.applied.value());
   PutVarint(out, result.revision);
@@ -96,7 +96,7 @@ std::string EncodeReadResult(const ReadResult& result) {
   for (const std::optional<Row>& row : result.rows) PutRow(out, row ? &*row : nullptr);
   if ((flags & kHasLease) != 0) PutVarint(out, result.lease_ttl_ms);
   if ((flags & kHasChanges) != 0) ChangePageFields(result.change_pages.front(), FieldWriter(out));
-  if ((flags & kHasViewSlotRanges) != 0) FieldWriter{out}(result.covered_slots);
+  if ((flags & kHasCoveredSlots) != 0) FieldWriter{out}(result.covered_slots);
   return out;
 }
 
@@ -118,7 +118,7 @@ absl::StatusOr<ReadResult> DecodeReadResult(std::string_view bytes) {
   if ((flags & kHasLease) != 0) result.lease_ttl_ms = in.Varint();
   if ((flags & kHasChanges) != 0)
     ChangePageFields(result.change_pages.emplace_back(), FieldReader(in));
-  if ((flags & kHasViewSlotRanges) != 0) FieldReader{in}(result.covered_slots);
+  if ((flags & kHasCoveredSlots) != 0) FieldReader{in}(result.covered_slots);
   FLOTILLA_RETURN_IF_ERROR(in.Finish(kResultName));
   return result;
 }

@@ -143,7 +143,7 @@ void TxnRows::PutRecord(TxnRecord record, PendingRows& rows) {
   if (place == state_.records.end()) {
     place = state_.records.emplace(place);
     ++unwritten_records_;
-  } else if (std::cmp_greater(state_.records.end() - place, unwritten_records_)) {
+  } else if (IsWritten(place)) {
     PutTxnRow(kRecordRow, record.id.number, record, rows);
   }
   *place = std::make_shared<const TxnRecord>(std::move(record));
@@ -153,7 +153,7 @@ void TxnRows::PutRecord(TxnRecord record, PendingRows& rows) {
 void TxnRows::RemoveRecord(const TxnId& id, PendingRows& rows) {
   const auto found = std::ranges::find(state_.records, id, &TxnRecord::id);
   FLOTILLA_CHECK(found != state_.records.end());
-  if (std::cmp_greater(state_.records.end() - found, unwritten_records_)) {
+  if (IsWritten(found)) {
     rows.Delete(TxnRowKey(kRecordRow, id.number));
   } else {
     --unwritten_records_;

@@ -16,6 +16,7 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/status/statusor.h"
@@ -83,6 +84,10 @@ class TxnRows {
   void EndBatch(PendingRows& rows);
 
  private:
+  bool IsWritten(auto record) const {
+    return std::cmp_greater(state_.records.end() - record, unwritten_records_);
+  }
+
   TxnState& state_;
   // The last parts and records of the state have no rows yet. These are the parts' intents, by
   // number, and the count of the records.

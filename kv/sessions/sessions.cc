@@ -29,6 +29,13 @@ auto FindSequence(Answers& answers, uint64_t sequence) {
       [](const auto& answer, uint64_t wanted) { return answer.sequence < wanted; });
 }
 
+// The session's row for the entry, which must exist.
+auto FindRow(auto& rows, LogIndex entry) {
+  const auto row = std::ranges::lower_bound(rows, entry, {}, [](auto& held) { return held.entry; });
+  FLOTILLA_CHECK(row != rows.end() && row->entry == entry);
+  return row;
+}
+
 }  // namespace
 
 void Sessions::BeginEntry(LogIndex entry, Duration time, PendingRows& rows) {
@@ -145,10 +152,8 @@ void Sessions::Acknowledge(Session* session, uint64_t below, PendingRows& rows) 
 }
 
 void Sessions::ReleaseAnswer(Session* session, LogIndex entry, PendingRows& rows) {
-  const auto row = std::lower_bound(
-      session->rows_.begin(), session->rows_.end(), entry,
-      [](const Session::HeldRow& held, LogIndex wanted) { return held.entry < wanted; });
-  FLOTILLA_CHECK(row != session->rows_.end() && row->entry == entry && row->unacknowledged > 0);
+  const auto row = FindRow(session->rows_, entry);
+  FLOTILLA_CHECK(row->unacknowledged > 0);
   --row->unacknowledged;
   if (row->unacknowledged == 0 && entry != session->used_entry_) DropRow(session, row, rows);
 }
@@ -198,8 +203,7 @@ absl::StatusOr<std::string_view> Sessions::AnswersOf(const Session& session, Log
   if (entry == entry_) return session.new_answers_;
   std::string key = SessionRowKey(session.token_, entry);
   if (key != read_row_key_) {
-    std::optional<std::string> row =
-        std::ranges::lower_bound(session.rows_, entry, {}, &Session::HeldRow::entry)->unwritten;
+    std::optional<std::string> row = FindRow(session.rows_, entry)->unwritten;
     if (row->empty()) {
       FLOTILLA_ASSIGN_OR_RETURN(row, rows.Get(key));
     }

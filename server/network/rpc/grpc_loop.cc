@@ -14,7 +14,7 @@ constexpr Duration kLongestPoll = std::chrono::milliseconds(1);
 constexpr int kCallsBetweenReads = 64;
 // Streams alone may keep the queue full, and calls must get in all the same.
 constexpr int kPollsHeldMax = 4;
-constexpr uint64_t kLoneEventsBetweenLooks = 7;
+constexpr uint64_t kLoneEventsBetweenPolls = 7;
 
 gpr_timespec After(Duration wait) {
   // gRPC would round a deadline of now up to the next millisecond.
@@ -42,9 +42,9 @@ void GrpcLoop::Poll(Duration limit) {
   const gpr_timespec at_once = After(Duration::zero());
   if (!held_.empty()) limit = Duration::zero();
   RunNext(After(limit));
-  // A look for more is a system call, which finds nothing while messages arrive one at a time.
-  if (limit > Duration::zero() && admitted_ == 0 && ++lone_events_ > kLoneEventsBetweenLooks &&
-      lone_events_ % kLoneEventsBetweenLooks != 0) {
+  // Polling again costs a system call, and finds nothing while messages arrive one at a time.
+  if (limit > Duration::zero() && admitted_ == 0 && ++lone_events_ > kLoneEventsBetweenPolls &&
+      lone_events_ % kLoneEventsBetweenPolls != 0) {
     return;
   }
   // gRPC skips the sockets once after a write has completed, so a busy loop must look twice.
