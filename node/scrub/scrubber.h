@@ -70,7 +70,7 @@ class Scrubber {
   void OnVerdict(NodeId from, const ScrubVerdict& verdict);
 
   // Whether this replica leads and knows of a difference that is unresolved.
-  bool ReportsDivergence() const { return is_divergent_ && IsLeader() && IsActive(); }
+  bool ReportsDivergence() const { return is_divergent_ && IsLeader(); }
 
  private:
   // The page whose digests the leader collects.
@@ -101,8 +101,11 @@ class Scrubber {
 
   bool IsLeader() const { return port_.core.role() == raft::Role::kLeader; }
   bool HasLeaderStateFor(Term term) const { return leader_.has_value() && leader_->term == term; }
-  // With the periodic passes off, a request activates the leader for the rest of its term.
-  bool IsActive() const { return schedule_.is_on() || HasLeaderStateFor(port_.core.term()); }
+  // With the periodic passes off, a request or an alarm activates the leader for the rest of its
+  // term.
+  bool IsActive() const {
+    return schedule_.is_on() || is_divergent_ || HasLeaderStateFor(port_.core.term());
+  }
   bool KnowsCopyHistory() const;
   MonoTime Now() const { return port_.env.clock.Now(); }
 

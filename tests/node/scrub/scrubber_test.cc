@@ -181,6 +181,18 @@ TEST_F(Scrub, EachRequestGetsANewPassEvenWithPeriodicPassesOff) {
   EXPECT_EQ(Logged("scrub_finished"), 2);
 }
 
+TEST_F(Scrub, TheAlarmOutlastsItsLeaderEvenWithPeriodicPassesOff) {
+  Start(Duration::zero());
+  Tamper(1, Key(9), "one");
+  Tamper(2, Key(9), "two");
+  ASSERT_TRUE(ScrubNow().divergent);
+  HandOver(Follower());
+  ExpectAlarmAndNoRepair();
+  ASSERT_TRUE(rig_->Put(Leader(), Key(9), "sound").error.ok());
+  EXPECT_TRUE(ScrubNow().all_equal);
+  EXPECT_FALSE(IsAlarmOn());
+}
+
 TEST_F(Scrub, ARequestDoesNotCallReplicasEqualWhileOneIsDown) {
   Start(Duration::zero());
   rig_->Kill(Follower());
