@@ -36,9 +36,10 @@ bool IsHandOver(const sharding::Step& step) {
 
 // Compares the wall clocks of two nodes, which may differ. Correctness does not depend on it.
 bool WasCalledOff(const kv::OperationRecord& record, WallTime now) {
-  if (record.state != kv::OperationState::kCancelled) return false;
-  const Duration ago = now - record.ended;
-  return ago < kCancelledFor && ago > -kCancelledFor;
+  const Duration ago = std::chrono::abs(now - record.ended);
+  // Even a new metadata leader must remove this move's learner, and not promote it.
+  if (record.reason == kReplicasDiffer) return ago < kAvoidance;
+  return record.state == kv::OperationState::kCancelled && ago < kCancelledFor;
 }
 
 // `view` comes from ViewOf(), which sorts shards by id. Returns null if the shard is missing.

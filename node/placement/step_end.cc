@@ -63,7 +63,7 @@ std::optional<StepEnd> EndOf(const StepUnderWay& under_way, const ShardReport* s
     return StepEnd{OperationState::kFailed, "the shard was changed otherwise meanwhile"};
   }
   if (MustYieldToAlarm(under_way, *shard)) {
-    return StepEnd{OperationState::kCancelled, "the shard's replicas differ"};
+    return StepEnd{OperationState::kFailed, kReplicasDiffer};
   }
   const NodeId to = BeneficiaryOf(under_way.step);
   if (!to.is_none() && !is_up(to)) {

@@ -13,6 +13,9 @@
 
 namespace flotilla::node {
 
+// The reason of a move that was given up because of a scrub alarm.
+inline constexpr char kReplicasDiffer[] = "the shard's replicas differ";
+
 struct StepEnd {
   kv::OperationState state = kv::OperationState::kSucceeded;
   std::string reason;

@@ -152,6 +152,10 @@ TEST_P(NodeBalancerWithSeed, AShardStaysInPlaceWhileItsReplicasDiffer) {
   plant_rows(/*equal=*/true);
   EXPECT_TRUE(
       rig.RunUntil([&] { return VotersByNode(rig, 4, kShards).size() == 4; }, seconds(240)));
+  // The move that was given up must not keep its shard from node 4, which a drain needs.
+  ASSERT_TRUE(rig.AwaitLeader(kv::kMetadataShard));
+  ASSERT_TRUE(SetDuty(rig, 1, sharding::NodeDuty::kDrain).ok());
+  EXPECT_TRUE(rig.RunUntil([&] { return rig.node(1)->Status().replicas.empty(); }, seconds(60)));
 }
 
 TEST(NodeBalancer, ADrainedNodeHasNothingLeftAndMayComeBack) {
