@@ -119,9 +119,8 @@ MUTANTS = [
         wrong="What was cancelled is planned again at once.",
         changes=(
             Change("node/placement/balancer.cc",
-                   "  if (record.state != kv::OperationState::kCancelled) return false;\n",
-                   "  if (record.state != kv::OperationState::kFailed || "
-                   "record.has_ended()) return false;\n"),
+                   "kv::OperationState::kCancelled && ago < kCancelledFor;",
+                   "kv::OperationState::kCancelled && ago < -kCancelledFor;"),
         ),
         expected=("does again what was cancelled",)),
     Mutant(
