@@ -1,7 +1,6 @@
 #include "node/placement/balancer.h"
 
 #include <algorithm>
-#include <array>
 #include <string>
 #include <utility>
 
@@ -37,8 +36,6 @@ bool IsHandOver(const sharding::Step& step) {
 // Compares the wall clocks of two nodes, which may differ. Correctness does not depend on it.
 bool WasCalledOff(const kv::OperationRecord& record, WallTime now) {
   const Duration ago = std::chrono::abs(now - record.ended);
-  // Even a new metadata leader must remove this move's learner, and not promote it.
-  if (record.reason == kReplicasDiffer) return ago < kAvoidance;
   return record.state == kv::OperationState::kCancelled && ago < kCancelledFor;
 }
 
@@ -86,13 +83,6 @@ bool IsYoung(const kv::OperationRecord& record, const ClusterReports& reports) {
   return record.cause == kAskedFor && age < reports.now - reports.leading_since;
 }
 
-bool IsOptional(const kv::OperationRecord& record) {
-  using sharding::Cause;
-  return std::ranges::any_of(
-      std::array{Cause::kRule, Cause::kReplicaBalance, Cause::kByteBalance, Cause::kLoadBalance},
-      [&](Cause cause) { return record.cause == ToString(cause); });
-}
-
 StepUnderWay UnderWay(const kv::OperationRecord& record, MonoTime now) {
   StepUnderWay under_way;
   under_way.step = record.step;
@@ -101,8 +91,7 @@ StepUnderWay UnderWay(const kv::OperationRecord& record, MonoTime now) {
   under_way.shard_version = record.shard_version;
   under_way.configuration = record.configuration;
   under_way.voters = record.voters;
-  under_way.requested = record.cause == kAskedFor;
-  under_way.optional = IsOptional(record);
+  under_way.cause = record.cause;
   return under_way;
 }
 
@@ -371,7 +360,8 @@ void Balancer::AdoptLearners(const ClusterReports& reports, const Shards& shards
       const NodeId node = replica.node;
       if (replica.role != sharding::ReplicaRole::kLearner) continue;
       sharding::Step step = sharding::AddReplica{.shard = shard.shard, .to = node};
-      if (shard.Avoids(node) || !IsUp(node, reports)) {
+      if (shard.Avoids(node) || !IsUp(node, reports) ||
+          IsAbandonedLearner(shard.shard, node, reports.metadata.operations())) {
         step = sharding::RemoveReplica{.shard = shard.shard, .from = node};
       }
       Begin(step, "adopted", shards.at(shard.shard), reports.now);

@@ -15,14 +15,6 @@ using sharding::SplitShard;
 using sharding::Step;
 using sharding::TransferLeader;
 
-enum class Standing { kNone, kLearner, kVoter };
-
-Standing StandingOf(NodeId node, const ShardClaim& shard) {
-  const sharding::ReplicaPlace* const place = shard.configuration.On(node);
-  if (place == nullptr) return Standing::kNone;
-  return place->role == ReplicaRole::kVoter ? Standing::kVoter : Standing::kLearner;
-}
-
 bool IsReportedCaughtUp(NodeId node, const ShardReport& shard) {
   return std::find(shard.caught_up.begin(), shard.caught_up.end(), node) != shard.caught_up.end();
 }
@@ -165,6 +157,12 @@ struct Undone {
 };
 
 }  // namespace
+
+Standing StandingOf(NodeId node, const ShardClaim& shard) {
+  const sharding::ReplicaPlace* const place = shard.configuration.On(node);
+  if (place == nullptr) return Standing::kNone;
+  return place->role == ReplicaRole::kVoter ? Standing::kVoter : Standing::kLearner;
+}
 
 bool KeepsUp(NodeId voter, const ShardReport& shard) {
   const auto is_voter = [&](NodeId node) {

@@ -5,6 +5,7 @@
 #define FLOTILLA_NODE_PLACEMENT_PLAN_PROGRESS_H_
 
 #include <optional>
+#include <string>
 
 #include "absl/functional/function_ref.h"
 #include "base/clock.h"
@@ -31,11 +32,8 @@ struct StepUnderWay {
   uint64_t shard_version = 0;  // at the step's start, like the next two
   LogIndex configuration;
   size_t voters = 0;
-  ShardId child;  // of a split
-  // An operator has chosen the step, and not the planner.
-  bool requested = false;
-  // The step only improves the placement. Repairs, drains and requested steps are not optional.
-  bool optional = false;
+  ShardId child;      // of a split
+  std::string cause;  // as in its record
   // The step's record in the metadata shard. None for a leadership transfer, or until the record is
   // durable.
   kv::OperationId operation;
@@ -45,6 +43,9 @@ struct StepUnderWay {
   TransferMeter meter;
   uint64_t shard_bytes = 0;  // as its leader said last
 };
+
+enum class Standing { kNone, kLearner, kVoter };
+Standing StandingOf(NodeId node, const sharding::ShardClaim& shard);
 
 // Whether the leader reports the voter as caught up, or nearly. While the leader lists no voter as
 // caught up, all count as such.

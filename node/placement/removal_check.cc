@@ -4,6 +4,8 @@
 #include <utility>
 #include <variant>
 
+#include "node/placement/requested_step.h"
+
 namespace flotilla::node {
 
 namespace {
@@ -17,7 +19,7 @@ RemovalVerdict Abandoned(std::string reason) {
 RemovalVerdict CheckRemoval(const StepUnderWay& under_way, const ShardReport& shard,
                             const ClusterReports& reports, uint32_t replicas, Duration down_after) {
   const auto* const removal = std::get_if<sharding::RemoveReplica>(&under_way.step);
-  if (removal == nullptr || under_way.requested || under_way.cancelled.has_value()) {
+  if (removal == nullptr || under_way.cause == kAskedFor || under_way.cancelled.has_value()) {
     return {.is_safe = true};
   }
   const sharding::ConfigurationClaim& members = shard.claim.configuration;

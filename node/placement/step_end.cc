@@ -1,6 +1,8 @@
 #include "node/placement/step_end.h"
 
 #include <algorithm>
+#include <array>
+#include <string_view>
 
 #include "base/limit.h"
 
@@ -42,14 +44,20 @@ std::optional<StepEnd> EndOfCancelled(const StepUnderWay& under_way,
   return StepEnd{OperationState::kFailed, "it could not be undone in time"};
 }
 
+// Whether a step only improves the placement, unlike a repair, a drain or an operator's request.
+bool IsOptional(std::string_view cause) {
+  using sharding::Cause;
+  return std::ranges::any_of(
+      std::array{Cause::kRule, Cause::kReplicaBalance, Cause::kByteBalance, Cause::kLoadBalance},
+      [cause](Cause optional) { return cause == ToString(optional); });
+}
+
 // The planner moves no divergent shard, because the replica that leaves may be the only sound one.
 // But the alarm can arrive after the plan. A move can be given up until its new replica votes.
 bool MustYieldToAlarm(const StepUnderWay& under_way, const ShardReport& shard) {
   const auto* const move = std::get_if<sharding::MoveReplica>(&under_way.step);
-  if (move == nullptr || !under_way.optional || !shard.divergent) return false;
-  return std::ranges::none_of(shard.claim.configuration.replicas, [move](const auto& replica) {
-    return replica.node == move->to && replica.role != sharding::ReplicaRole::kLearner;
-  });
+  return move != nullptr && shard.divergent && IsOptional(under_way.cause) &&
+         StandingOf(move->to, shard.claim) != Standing::kVoter;
 }
 
 }  // namespace
@@ -63,7 +71,7 @@ std::optional<StepEnd> EndOf(const StepUnderWay& under_way, const ShardReport* s
     return StepEnd{OperationState::kFailed, "the shard was changed otherwise meanwhile"};
   }
   if (MustYieldToAlarm(under_way, *shard)) {
-    return StepEnd{OperationState::kFailed, kReplicasDiffer};
+    return StepEnd{OperationState::kFailed, "the shard's replicas differ"};
   }
   const NodeId to = BeneficiaryOf(under_way.step);
   if (!to.is_none() && !is_up(to)) {
@@ -71,6 +79,20 @@ std::optional<StepEnd> EndOf(const StepUnderWay& under_way, const ShardReport* s
   }
   if (now - under_way.advanced_at <= LimitOf(under_way.step)) return std::nullopt;
   return StepEnd{OperationState::kFailed, "it came no further for too long"};
+}
+
+bool IsAbandonedLearner(ShardId shard, NodeId node,
+                        const std::map<kv::OperationId, kv::OperationRecord>& operations) {
+  bool is_abandoned = false;
+  for (const auto& [id, record] : operations) {
+    if (ShardOf(record.step) != shard || !record.has_ended()) continue;
+    if (TargetOf(record.step) == node) {
+      is_abandoned = record.state == OperationState::kFailed && IsOptional(record.cause);
+    } else if (SourceOf(record.step) == node && record.state == OperationState::kSucceeded) {
+      is_abandoned = false;
+    }
+  }
+  return is_abandoned;
 }
 
 }  // namespace flotilla::node

@@ -3,6 +3,7 @@
 #ifndef FLOTILLA_NODE_PLACEMENT_STEP_END_H_
 #define FLOTILLA_NODE_PLACEMENT_STEP_END_H_
 
+#include <map>
 #include <optional>
 #include <string>
 
@@ -13,9 +14,6 @@
 
 namespace flotilla::node {
 
-// The reason of a move that was given up because of a scrub alarm.
-inline constexpr char kReplicasDiffer[] = "the shard's replicas differ";
-
 struct StepEnd {
   kv::OperationState state = kv::OperationState::kSucceeded;
   std::string reason;
@@ -24,6 +22,11 @@ struct StepEnd {
 // Returns nullopt while the step is running. `shard` is null if the shard is unknown.
 std::optional<StepEnd> EndOf(const StepUnderWay& under_way, const ShardReport* shard, MonoTime now,
                              absl::FunctionRef<bool(NodeId)> is_up);
+
+// Whether the shard's learner on `node` is left over from an optional move that was given up. The
+// records alone decide, so every metadata leader agrees, whatever its clock shows.
+bool IsAbandonedLearner(ShardId shard, NodeId node,
+                        const std::map<kv::OperationId, kv::OperationRecord>& operations);
 
 }  // namespace flotilla::node
 

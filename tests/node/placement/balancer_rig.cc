@@ -121,6 +121,13 @@ void BalancerRig::SetDuty(uint64_t node, sharding::NodeDuty duty) {
   Change(change);
 }
 
+void BalancerRig::Plan(const sharding::Step& step, sharding::Cause cause) {
+  const ClusterReports reports = Reports(metadata_);
+  kv::OperationRecord record = balancer_->Asked(step, reports).value();
+  record.cause = ToString(cause);
+  Change(metadata_.Begin(record, reports.wall_now));
+}
+
 absl::Status BalancerRig::Cancel(uint64_t operation) {
   const auto change = metadata_.Cancel(kv::OperationId(operation));
   if (change.ok()) Change(change);

@@ -32,6 +32,8 @@ class BalancerRig {
   void Wait(Duration time) { now_ += time; }
   // Until no operation runs; false when that takes more than so many looks.
   bool Settle(int looks = 300);
+  // Records a step as if the planner had chosen it.
+  void Plan(const sharding::Step& step, sharding::Cause cause);
   void SetDuty(uint64_t node, sharding::NodeDuty duty);
   absl::Status Cancel(uint64_t operation);
   // As Node::BeginOperation; the operation's number.

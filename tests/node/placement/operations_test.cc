@@ -432,5 +432,25 @@ TEST(AskedOperations, NothingIsBroughtWhereNothingIsToStay) {
   EXPECT_EQ(rig.Ask(Add(4)).status().code(), absl::StatusCode::kUnavailable);
 }
 
+TEST(AbandonedMove, LosesItsLearnerUnderANewLeaderWhoseClockIsAhead) {
+  BalancerRig rig;
+  rig.fills = false;
+  rig.Plan(sharding::MoveReplica{.shard = BalancerRig::kShard, .from = NodeId(3), .to = NodeId(4)},
+           sharding::Cause::kReplicaBalance);
+  rig.Look();
+  rig.report().divergent = true;
+  rig.Look();
+  ASSERT_EQ(rig.state(1), kv::OperationState::kFailed);
+  ASSERT_EQ(rig.Learners().size(), 1U);
+  rig.Wait(std::chrono::hours(1));
+  rig.Elect();
+  ASSERT_TRUE(rig.Settle());
+  EXPECT_TRUE(rig.Learners().empty());
+  // A learner that an operator adds afterwards is adopted.
+  rig.SetMembers({1, 2, 3}, {4});
+  for (int i = 0; i < 10; ++i) rig.Look();
+  EXPECT_EQ(rig.Learners().size(), 1U);
+}
+
 }  // namespace
 }  // namespace flotilla::node
