@@ -153,6 +153,8 @@ class Restorer {
   // A session that has lasted through several restores may have the new epoch by chance.
   absl::Status AddSessionRow(std::string_view key, std::string_view value) {
     FLOTILLA_ASSIGN_OR_RETURN(const kv::SessionRowId id, kv::DecodeSessionRowKey(key));
+    // The token of a cluster-wide session names its cluster, and no other accepts it.
+    if (id.token.is_cluster_wide()) return absl::OkStatus();
     return id.token.epoch() == epoch_ ? absl::OkStatus() : sessions_.AddRow(key, value);
   }
 

@@ -22,16 +22,20 @@
 
 namespace flotilla::kv {
 
-// Identifies a session by its registration. Tokens are never reused, so a delayed request is
-// refused once its session has expired. Clients treat the encoded token as opaque.
+// Identifies a session by the command that opened it. Tokens are never reused, so a delayed request
+// is refused once its session has expired. Clients treat the encoded token as opaque.
 struct SessionToken {
-  ShardId shard;   // the shard in whose log it was registered
-  LogIndex index;  // of the registering entry
-  // Of the command inside that entry. The highest byte is the shard's RestoreState::epoch.
+  ShardId shard;   // the shard in whose log it was opened
+  LogIndex index;  // of the opening entry
+  // Of the command inside that entry. The highest byte is the shard's RestoreState::epoch, and the
+  // next bit is kAllShards.
   uint32_t position = 0;
 
   static constexpr int kEpochShift = 24;
   uint8_t epoch() const { return position >> kEpochShift; }
+  // Marks a cluster-wide session, which each shard registers at its first write there.
+  static constexpr uint32_t kAllShards = 1U << (kEpochShift - 1);
+  bool is_cluster_wide() const { return (position & kAllShards) != 0; }
 
   friend auto operator<=>(const SessionToken&, const SessionToken&) = default;
   template <typename H>
@@ -51,6 +55,8 @@ struct WriteIdentity {
   // The client has seen the answers of all its sequence numbers below this one, so the shard
   // may forget them.
   uint64_t acknowledged_below = 0;
+
+  bool is_cluster_wide() const { return session.has_value() && session->is_cluster_wide(); }
 };
 
 struct Command {

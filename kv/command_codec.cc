@@ -161,7 +161,10 @@ std::optional<std::string> WithUser(std::string_view bytes, std::string_view use
   if (!has_users) user = {};
   const CommandHead head = HeadOf(bytes);
   if (head.user == user) return std::nullopt;
-  if (has_users && !kLogTags.HandlingOf(head.tag).names_user) return std::nullopt;
+  // Any write of a cluster-wide session may be the one that registers it.
+  const bool is_charged =
+      kLogTags.HandlingOf(head.tag).names_user || head.identity.is_cluster_wide();
+  if (has_users && !is_charged) return std::nullopt;
   std::string out;
   PutFormat(out, Format::kCommand);
   PutVarint(out, head.keyspace);
@@ -175,6 +178,7 @@ uint32_t VersionNeededBy(std::string_view command, uint32_t at_least) {
   constexpr uint32_t kVersionWithFarTtls = 3;
   const CommandHead head = HeadOf(command);
   if (!head.user.empty()) at_least = std::max(at_least, kVersionWithFairShares);
+  if (head.identity.is_cluster_wide()) at_least = std::max(at_least, kVersionWithClusterSessions);
   if (at_least < kVersionWithFarTtls && HasFarTtl(head.tag, command)) {
     at_least = kVersionWithFarTtls;
   }

@@ -18,6 +18,7 @@ enum class Format : uint8_t {
   kCommand = 'C',
   kTxnRecordRow = 'D',
   kEntryPayload = 'E',
+  kWatermarkRow = 'F',
   kShardRow = 'G',
   kHashRow = 'H',
   kIntentsRow = 'I',

@@ -22,8 +22,9 @@ Error SeveralShards() {
 }
 
 Error SessionWithoutShard() {
-  return InvalidRequest(absl::InvalidArgumentError(
-      "a session belongs to one shard; set `key` in OpenSession to a key that it will write"));
+  return InvalidRequest(
+      absl::InvalidArgumentError("a session belongs to one shard; set `key` in OpenSession to a "
+                                 "key that it will write, or set `all_shards`"));
 }
 
 std::vector<NodeId> VotersOf(const sharding::MappedShard* shard) {
@@ -118,9 +119,13 @@ std::optional<Error> ShardLocator::FindShardOf(kv::Command& command, Target& tar
   }
   if (kv::FirstKeyOf(command) != nullptr) return std::nullopt;
   if (!command.identity.session.has_value()) {
+    const auto* const open = std::get_if<kv::OpenSession>(&command.operation);
+    if (open != nullptr && open->all_shards) {
+      NameShardOf(sharding::Slot{0}, target);
+      return std::nullopt;
+    }
     const std::optional<Error> refusal = NameOnlyShard(target, version);
-    const bool opens = std::holds_alternative<kv::OpenSession>(command.operation);
-    return refusal.has_value() && opens ? SessionWithoutShard() : refusal;
+    return refusal.has_value() && open != nullptr ? SessionWithoutShard() : refusal;
   }
   target.shard = command.identity.session->shard;
   target.found = true;

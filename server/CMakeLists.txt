@@ -36,6 +36,7 @@ flotilla_library(server_codec
     core/codec/operation_codec.cc
     core/codec/reply_codec.cc
     core/codec/request_codec.cc
+    core/codec/session_codec.cc
     core/codec/settings_codec.cc
     core/codec/snapshot_read_codec.cc
     core/codec/cross_slot_txn.cc
@@ -48,6 +49,7 @@ flotilla_library(server_codec
     core/codec/operation_codec.h
     core/codec/reply_codec.h
     core/codec/request_codec.h
+    core/codec/session_codec.h
     core/codec/settings_codec.h
     core/codec/shared_limits.h
     core/codec/snapshot_read_codec.h

@@ -109,7 +109,7 @@ class KvStateMachine final : public StateMachine {
     Session* session = nullptr;  // for Role::kOnSession
   };
   absl::StatusOr<CommandResult> ApplyToShard(const Operation& operation, const Context& context);
-  CommandResult Run(const OpenSession&, const Context& context);
+  CommandResult Run(const OpenSession& open, const Context& context);
   CommandResult Run(const CloseSession&, const Context& context);
   CommandResult Run(const KeepAlive&, const Context&) { return {}; }
   CommandResult Run(const SplitShard& split, const Context& context);
@@ -300,13 +300,16 @@ absl::StatusOr<CommandResult> KvStateMachine::ApplyInSession(const Command& comm
                                                              uint32_t position, Scope scope) {
   FLOTILLA_CHECK(role == Role::kData || role == Role::kOnSession);
   const WriteIdentity& identity = command.identity;
-  Session* const session =
+  Session* session =
       sessions_.Use(*identity.session, position, identity.acknowledged_below, scope.rows);
   if (session == nullptr) {
     // Only the key's owner can tell that the session is unknown.
     if (role == Role::kData && !Owns(command))
       return CommandResult{.code = ResultCode::kWrongShard};
-    return CommandResult{.code = WhyUnknown(*identity.session)};
+    if (cluster_version_ < kVersionWithClusterSessions || !sessions_.IsNew(*identity.session))
+      return CommandResult{.code = WhyUnknown(*identity.session)};
+    sessions_.Open(*identity.session, position, scope.rows, scope.user);
+    session = sessions_.Use(*identity.session, position, identity.acknowledged_below, scope.rows);
   }
   if (role == Role::kOnSession) return ApplyToShard(command.operation, {scope, position, session});
   if (budget_.IsSpent()) return CommandResult{.code = ResultCode::kEntryFull};
@@ -335,6 +338,7 @@ absl::StatusOr<CommandResult> KvStateMachine::ApplyInSession(const Command& comm
 }
 
 ResultCode KvStateMachine::WhyUnknown(const SessionToken& session) const {
+  if (session.is_cluster_wide()) return ResultCode::kSessionUnknown;
   // The shards that a restored token names are those of another cluster.
   const bool is_restored = session.epoch() != applied_.restore.epoch;
   if (is_restored || session.shard == applied_.descriptor.shard) return ResultCode::kSessionUnknown;
@@ -391,12 +395,16 @@ absl::StatusOr<CommandResult> KvStateMachine::ApplyToShard(const Operation& oper
   return std::visit(run, operation);
 }
 
-CommandResult KvStateMachine::Run(const OpenSession&, const Context& context) {
+CommandResult KvStateMachine::Run(const OpenSession& open, const Context& context) {
   const uint32_t epoch = uint32_t{applied_.restore.epoch} << SessionToken::kEpochShift;
-  const SessionToken token{.shard = applied_.descriptor.shard,
-                           .index = applied_.index,
-                           .position = epoch | context.position};
-  sessions_.Open(token, context.position, context.scope.rows, context.scope.user);
+  SessionToken token{.shard = applied_.descriptor.shard,
+                     .index = applied_.index,
+                     .position = epoch | context.position};
+  if (open.all_shards) {
+    token.position |= SessionToken::kAllShards;
+  } else {
+    sessions_.Open(token, context.position, context.scope.rows, context.scope.user);
+  }
   return {.session_token = EncodeSessionToken(token)};
 }
 

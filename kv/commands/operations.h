@@ -30,17 +30,24 @@ struct OpenSession {
   // Addresses the command to the owner of this key; any other shard answers kWrongShard. Empty: the
   // request names its shard. The key is not used otherwise, so it needs no permission.
   std::string key;
+  // Only issues the token, of a cluster-wide session (decision 47).
+  bool all_shards = false;
 
   static constexpr std::string_view kName = "open_session";
   static constexpr Role kRole = Role::kOpenSession;
   static constexpr Handling kHandling{.names_user = true};
   static constexpr Tag kPlain{.number = 9, .since = 1};
   static constexpr Tag kWithKey{.number = 27, .since = 3};
-  static constexpr Tag kTags[] = {kPlain, kWithKey};
-  Tag tag() const { return key.empty() ? kPlain : kWithKey; }
+  static constexpr Tag kClusterWide{.number = 47, .since = 4};
+  static constexpr Tag kTags[] = {kPlain, kWithKey, kClusterWide};
+  Tag tag() const {
+    if (all_shards) return kClusterWide;
+    return key.empty() ? kPlain : kWithKey;
+  }
   static void Fields(auto& self, auto& codec) {
-    if (codec.Has(kWithKey)) codec(self.key);
-    codec.Require(codec.Has(kWithKey) != self.key.empty());
+    if (!codec.Has(kPlain)) codec(self.key);
+    if (codec.Has(kClusterWide)) codec(self.all_shards);
+    codec.Require(codec.Has(self.tag()));
   }
   const std::string* FirstKey() const { return key.empty() ? nullptr : &key; }
   void Validate(Validator& check) const {

@@ -14,6 +14,7 @@ namespace {
 
 constexpr char kReplicaPrefix = 0x01;
 constexpr char kSessionPrefix = 0x02;
+constexpr char kWatermarkPrefix = 0x03;
 constexpr char kDataPrefix = 0x10;
 constexpr char kDeadlinePrefix = 0x14;
 constexpr char kFieldPrefix = 0x15;
@@ -256,6 +257,33 @@ absl::StatusOr<SessionRow> DecodeSessionRow(std::string_view bytes) {
   }
   row.answers = in.rest();
   return row;
+}
+
+std::string WatermarkRowKey(ShardId issuer) {
+  std::string out(1, kWatermarkPrefix);
+  PutOrdered64(out, issuer.value());
+  return out;
+}
+
+std::string WatermarkRowsEnd() { return std::string(1, kWatermarkPrefix + 1); }
+
+std::string EncodeWatermarkRow(LogIndex index) {
+  std::string out;
+  PutFormat(out, Format::kWatermarkRow);
+  PutVarint(out, index.value());
+  return out;
+}
+
+absl::StatusOr<Watermark> DecodeWatermarkRow(std::string_view row_key, std::string_view bytes) {
+  constexpr std::string_view kName = "session watermark";
+  Decoder key(row_key);
+  Decoder value(bytes);
+  if (key.Fixed8() != kWatermarkPrefix) key.Fail();
+  FLOTILLA_RETURN_IF_ERROR(ReadFormat(value, Format::kWatermarkRow, kName));
+  const Watermark watermark{ShardId(key.Ordered64()), LogIndex(value.Varint())};
+  FLOTILLA_RETURN_IF_ERROR(key.Finish(kName));
+  FLOTILLA_RETURN_IF_ERROR(value.Finish(kName));
+  return watermark;
 }
 
 void AppendAnswer(std::string& answers, uint64_t sequence, const CommandResult& result) {

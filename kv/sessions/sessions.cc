@@ -93,6 +93,12 @@ void Sessions::Open(const SessionToken& token, uint32_t position, PendingRows& r
   MarkUsed(session, position, rows);
 }
 
+bool Sessions::IsNew(const SessionToken& token) const {
+  if (!token.is_cluster_wide() || by_token_.contains(token)) return false;
+  const auto watermark = watermarks_.find(token.shard);
+  return watermark == watermarks_.end() || token.index > watermark->second;
+}
+
 absl::Status Sessions::Adopt(const SessionToken& token, uint32_t position,
                              uint64_t acknowledged_below, std::string_view answers,
                              PendingRows& rows) {
@@ -177,6 +183,11 @@ size_t Sessions::Forget(ByUse::iterator session, PendingRows& rows) {
   for (const Session::HeldRow& row : session->rows_) {
     if (row.unwritten.empty()) rows.Delete(SessionRowKey(session->token_, row.entry));
   }
+  const SessionToken& token = session->token_;
+  if (token.is_cluster_wide() && token.index > watermarks_[token.shard]) {
+    watermarks_[token.shard] = token.index;
+    rows.Put(WatermarkRowKey(token.shard), EncodeWatermarkRow(token.index));
+  }
   usage_.Remove(session->user_, {1, session->bytes_});
   by_token_.erase(session->token_);
   by_use_.erase(session);
@@ -248,6 +259,12 @@ absl::Status Sessions::Load(const storage::StateReader& state) {
   for (rows->Seek(SessionRowsBegin()); rows->Valid() && rows->key() < end; rows->Next()) {
     FLOTILLA_RETURN_IF_ERROR(LoadRow(rows->key(), rows->value()));
   }
+  // The watermarks follow the sessions.
+  for (; rows->Valid() && rows->key() < WatermarkRowsEnd(); rows->Next()) {
+    FLOTILLA_ASSIGN_OR_RETURN(const Watermark watermark,
+                              DecodeWatermarkRow(rows->key(), rows->value()));
+    watermarks_[watermark.issuer] = watermark.index;
+  }
   FLOTILLA_RETURN_IF_ERROR(rows->status());
   FinishLoad();
   return absl::OkStatus();
@@ -257,6 +274,7 @@ void Sessions::CopyFrom(const Sessions& other) {
   by_use_ = other.by_use_;
   by_token_.clear();
   for (auto at = by_use_.begin(); at != by_use_.end(); ++at) by_token_.emplace(at->token_, at);
+  watermarks_ = other.watermarks_;
   usage_ = other.usage_;
 }
 

@@ -90,6 +90,8 @@ class Sessions {
   // Registers a session, and evicts another if there are too many.
   void Open(const SessionToken& token, uint32_t position, PendingRows& rows,
             std::string_view user = {});
+  // Whether the token is of a cluster-wide session that this shard has certainly never registered.
+  bool IsNew(const SessionToken& token) const;
   // Registers a session of a backup with its answers, unless it is known. kDataLoss when those are
   // malformed.
   absl::Status Adopt(const SessionToken& token, uint32_t position, uint64_t acknowledged_below,
@@ -136,6 +138,8 @@ class Sessions {
   const SessionLimits& limits_;  // owned by the replica's AppliedState
   ByUse by_use_;
   absl::flat_hash_map<SessionToken, ByUse::iterator> by_token_;
+  // For each issuing shard, the index of the newest cluster-wide session that was forgotten here.
+  absl::flat_hash_map<ShardId, LogIndex> watermarks_;
   UsageByUser usage_;  // the sessions, and the bytes of their rows
 
   LogIndex entry_;

@@ -65,6 +65,10 @@ Error LeaseNotFound(std::string why) {
   return Make(absl::StatusCode::kNotFound, Reason::kLeaseNotFound, std::move(why));
 }
 
+Error SessionUnknown(std::string why) {
+  return Make(absl::StatusCode::kFailedPrecondition, Reason::kSessionUnknown, std::move(why));
+}
+
 Error Compacted(const std::string& why) {
   return Make(absl::StatusCode::kOutOfRange, Reason::kCompacted,
               why + "; watch again without a cursor, and ask for the initial state");
@@ -227,13 +231,12 @@ WriteReply ToReply(kv::CommandResult result) {
       reply.error.route.reset();
       break;
     case kv::ResultCode::kSessionUnknown:
-      reply.error = Make(absl::StatusCode::kFailedPrecondition, Reason::kSessionUnknown,
-                         "the session expired, was closed or was never opened");
+      reply.error = SessionUnknown("the session expired, was closed or was never opened");
       break;
     case kv::ResultCode::kSessionOfOtherShard:
-      reply.error = Make(absl::StatusCode::kFailedPrecondition, Reason::kSessionUnknown,
-                         "the session belongs to another shard; open a session for this key by "
-                         "setting `key` in OpenSession");
+      reply.error = SessionUnknown(
+          "the session belongs to another shard; open one for all keys by setting `all_shards` in "
+          "OpenSession");
       break;
     case kv::ResultCode::kSessionOfParent:
       reply.error = Make(absl::StatusCode::kFailedPrecondition, Reason::kSessionOfParent,

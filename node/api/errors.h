@@ -19,6 +19,7 @@ Error Unauthenticated(std::string why);
 Error RateLimited(std::string what, Duration retry_after);
 Error QuotaExceeded(std::string what);
 Error LeaseNotFound(std::string why = "the lease has run out or was revoked");
+Error SessionUnknown(std::string why);
 Error Compacted(const std::string& why);
 Error TxnConflict();
 // Two more causes of a conflict: the holder of the lock waits for a failure to be repaired, or the

@@ -1,6 +1,7 @@
 flotilla_test(kv
   SOURCES
     addressed_commands_test.cc
+    cluster_wide_sessions_test.cc
     codec_test.cc
     definition_test.cc
     digest_test.cc

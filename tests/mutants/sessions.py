@@ -126,4 +126,8 @@ MUTANTS = [
            "              [](const auto& a, const auto& b) { return a.sequence < b.sequence; "
            "});\n",
            "", ("differ",)),
+    mutant("forgotten_session_taken_for_new",
+           "A shard registers a cluster-wide session again after it has forgotten it.",
+           "kv/sessions/sessions.cc", "token.index > watermark->second;",
+           "token.index >= watermark->second;", ("versions", "impossible"), "store"),
 ]

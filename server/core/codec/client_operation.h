@@ -81,6 +81,7 @@ struct AnswerContext {
   // True for a write in a session if, according to the client, an earlier try may have been applied
   // or may still be.
   bool maybe_tried = false;
+  bool all_shards = false;  // OpenSession: the gateway has returned a cluster-wide token
   MonoTime received;
   uint64_t view = 0;  // SnapshotScan: the gateway sets it for the page token
 };
@@ -122,6 +123,7 @@ struct ClientOperation {
   AuthContext* auth = nullptr;
   // The cluster that granted the request's lease; none if the request names no lease.
   ClusterId lease_cluster{};
+  ClusterId session_cluster{};              // likewise for a cluster-wide session
   std::shared_ptr<SnapshotUse> snapshot{};  // null for other kinds, and if the request is invalid
   SharedBytes why_cross_slot{};             // see server/core/codec/cross_slot_txn.h
 };

@@ -326,7 +326,7 @@ void ToProto(Applied<kv::Txn> txn, v1::PipelineResult* out) {
 }
 
 absl::StatusOr<kv::OpenSession> FromProto(v1::OpenSessionRequest& request, Decoding&) {
-  return kv::OpenSession{std::move(*request.mutable_key())};
+  return kv::OpenSession{std::move(*request.mutable_key()), request.all_shards()};
 }
 void ToProto(Applied<kv::OpenSession> open, v1::PipelineResult* out) {
   out->mutable_open_session()->set_session_token(std::move(open.result.session_token));

@@ -12,6 +12,7 @@
 #include "kv/read.h"
 #include "server/core/codec/cross_slot_txn.h"
 #include "server/core/codec/operation_codec.h"
+#include "server/core/codec/session_codec.h"
 
 namespace flotilla::server {
 namespace {
@@ -109,7 +110,7 @@ node::Target TargetOf(const EffectiveHeader& header) {
 }
 
 absl::StatusOr<kv::WriteIdentity> IdentityOf(const EffectiveHeader& header, uint64_t sequence,
-                                             kv::Role role) {
+                                             kv::Role role, ClusterId& cluster) {
   kv::WriteIdentity identity;
   const bool opens = role == kv::Role::kOpenSession;
   const bool about_session = role == kv::Role::kOnSession;
@@ -126,7 +127,7 @@ absl::StatusOr<kv::WriteIdentity> IdentityOf(const EffectiveHeader& header, uint
     return absl::InvalidArgumentError("the session token is longer than any that a node issues");
   }
   FLOTILLA_ASSIGN_OR_RETURN(const std::string_view token, header.unsealed_token());
-  FLOTILLA_ASSIGN_OR_RETURN(identity.session, kv::DecodeSessionToken(token));
+  FLOTILLA_ASSIGN_OR_RETURN(identity.session, DecodeClientToken(token, cluster));
   if (sequence == 0 && !about_session) {
     return absl::InvalidArgumentError("a session token without a sequence number, from 1");
   }
@@ -151,19 +152,20 @@ node::Error Refusal(const absl::Status& status) {
 
 absl::StatusOr<NodeRequest> ToWrite(DecodedOperation& decoded, const EffectiveHeader& header,
                                     uint64_t sequence, node::RequestContext context,
-                                    const RequestOptions& options, SharedBytes& why_cross_slot) {
+                                    const RequestOptions& options, ClientOperation& out) {
   kv::Command& command = std::get<kv::Command>(decoded.body);
   const kv::Role role = kv::RoleOf(command.operation);
   if (!kv::IsOutsideSessions(command.operation)) {
-    FLOTILLA_ASSIGN_OR_RETURN(
-        command.identity, IdentityOf(header, sequence != 0 ? sequence : header.sequence(), role));
+    FLOTILLA_ASSIGN_OR_RETURN(command.identity,
+                              IdentityOf(header, sequence != 0 ? sequence : header.sequence(), role,
+                                         out.session_cluster));
   }
   if (options.no_sessions && role != kv::Role::kOnSession) command.identity = {};
   if (auto* range = std::get_if<kv::DeleteRange>(&command.operation)) {
     range->shard_version = header.shard_version();
   }
   FLOTILLA_RETURN_IF_ERROR(
-      ValidateOrWiden(command, std::move(decoded.ranges), *options.limits, why_cross_slot));
+      ValidateOrWiden(command, std::move(decoded.ranges), *options.limits, out.why_cross_slot));
   node::WriteRequest request;
   request.context = std::move(context);
   request.target = TargetOf(header);
@@ -187,7 +189,7 @@ absl::StatusOr<NodeRequest> ToRead(DecodedRead decoded, const EffectiveHeader& h
 
 absl::StatusOr<NodeRequest> ToNode(DecodedOperation decoded, const EffectiveHeader& header,
                                    uint64_t sequence, node::RequestContext context,
-                                   const RequestOptions& options, SharedBytes& why_cross_slot) {
+                                   const RequestOptions& options, ClientOperation& out) {
   if (!header.keyspace().empty() && header.keyspace() != "default") {
     constexpr size_t kShown = 64;
     return absl::InvalidArgumentError(absl::StrCat("there is no keyspace \"",
@@ -195,7 +197,7 @@ absl::StatusOr<NodeRequest> ToNode(DecodedOperation decoded, const EffectiveHead
                                                    "\", only the default (empty)"));
   }
   if (std::holds_alternative<kv::Command>(decoded.body)) {
-    return ToWrite(decoded, header, sequence, std::move(context), options, why_cross_slot);
+    return ToWrite(decoded, header, sequence, std::move(context), options, out);
   }
   return ToRead(std::get<DecodedRead>(std::move(decoded.body)), header, std::move(context),
                 options);
@@ -236,7 +238,7 @@ absl::StatusOr<NodeRequest> RequestCodec::ToRequest(v1::PipelineOperation& opera
   node::RequestContext context =
       ContextOf(header, std::move(trace), shared.call, options_, LockWaitOf(decoded));
   return ToNode(std::move(decoded), header, operation.sequence(), std::move(context), options_,
-                out.why_cross_slot);
+                out);
 }
 
 ClientOperation RequestCodec::Decode(v1::PipelineOperation& operation, const Shared& shared) const {

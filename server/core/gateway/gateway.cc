@@ -15,6 +15,7 @@
 #include "server/core/codec/cross_slot_txn.h"
 #include "server/core/codec/lease_codec.h"
 #include "server/core/codec/reply_codec.h"
+#include "server/core/codec/session_codec.h"
 #include "server/core/gateway/joint_admission.h"
 #include "server/core/gateway/range_deletion.h"
 #include "server/core/gateway/snapshot_reads.h"
@@ -124,6 +125,12 @@ void Gateway::Run(ClientOperation operation, const std::shared_ptr<AnswerSink>& 
              guard() != nullptr && !guard()->IsCertain()) {
     // The request names no key, so the node would not ask the guard.
     operation.request = node::NotAuthorized(guard()->CheckCertain());
+  } else if (!operation.session_cluster.is_none() && operation.session_cluster != cluster()) {
+    operation.request =
+        cluster().is_none()
+            ? node::NotReady("it cannot check the session")
+            : node::SessionUnknown(
+                  "the session is from another cluster, or from before a restore or a recovery");
   } else if (!operation.lease_cluster.is_none() && !cluster().is_none() &&
              operation.lease_cluster != cluster()) {
     operation.request = node::LeaseNotFound(
@@ -284,6 +291,10 @@ void Gateway::SealToken(ClientAnswer& answer, const AnswerSink& sink) {
   };
   kv::CommandResult& result = std::get<node::WriteReply>(answer.reply).result;
   if (answer.context.kind == kKindOf<kv::OpenSession>) {
+    const absl::StatusOr<kv::SessionToken> token = kv::DecodeSessionToken(result.session_token);
+    answer.context.all_shards = token.ok() && token->is_cluster_wide();
+    if (answer.context.all_shards)
+      result.session_token = EncodeClusterWideToken(cluster(), result.session_token);
     result.session_token = seal(result.session_token);
   } else if (const auto granted = kv::GrantLeaseResult::From(result)) {
     result.value = seal(EncodeLeaseId(cluster(), granted->lease));

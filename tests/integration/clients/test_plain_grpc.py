@@ -86,10 +86,45 @@ def test_a_misused_session_is_explained(shared_node: Node) -> None:
     assert "belongs to another shard" in error.message
 
 
+def open_for_all_shards(node: Node) -> Any:
+    opened = kv(node).OpenSession(api.kv.OpenSessionRequest(all_shards=True), timeout=10)
+    assert opened.all_shards
+    return opened.session_token
+
+
+def test_one_session_serves_all_keys_and_transactions_on_any_node(
+        shared_cluster: GrpcCluster, shell: Shell) -> None:
+    token = open_for_all_shards(shared_cluster.nodes[0])
+    for number in range(1, 40, 2):
+        single = increment(token, b"left/%d" % number, number)
+        both = api.kv.BatchRequest(header={"session_token": token, "sequence": number + 1})
+        for key in (single.key, b"right/%d" % number):
+            both.operations.add(increment={"key": key, "delta": 1})
+        for node in shared_cluster.nodes:
+            assert kv(node).Increment(single, timeout=10).value == 1
+            assert [one.number for one in kv(node).Batch(both, timeout=10).results] == [2, 1]
+
+
+def test_a_damaged_or_foreign_token_for_all_shards_is_refused(
+        shared_node: Node, make_cluster: Callable[..., GrpcCluster]) -> None:
+    stub, token = kv(shared_node), open_for_all_shards(shared_node)
+    flipped = [token[:at] + bytes([token[at] ^ 2]) + token[at + 1:] for at in range(len(token))]
+    for damaged in (*flipped, token[:1], token[9:-4]):
+        error = refusal_of(stub.Increment, increment(damaged, b"a", 1))
+        assert error.reason == api.error.REASON_INVALID_REQUEST
+    close = api.kv.CloseSessionRequest(header={"session_token": token})
+    assert "cannot be closed" in refusal_of(stub.CloseSession, close).message
+    retry = increment(open_for_all_shards(make_cluster(1).start().nodes[0]), b"a", 1)
+    retry.header.first_try = False
+    error = refusal_of(stub.Increment, retry)
+    assert error.reason == api.error.REASON_SESSION_UNKNOWN
+    assert error.outcome == api.error.OUTCOME_UNKNOWN
+
+
 def test_a_range_is_deleted_page_by_page_through_any_node_across_a_split(
         make_cluster: Callable[..., GrpcCluster], program: pathlib.Path,
         tmp_path: pathlib.Path) -> None:
-    # No session spans shards, so a repeated page could not report what it had deleted.
+    # The call takes no session, so a repeated page could not report what it had deleted.
     cluster = make_cluster(flags=STABLE_LEADERS).start()
     shell = Shell(program, cluster.nodes[0], tmp_path)
     keys = ["log", *(f"log/{number:03}" for number in range(300)), "log0"]

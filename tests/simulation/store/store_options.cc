@@ -127,6 +127,7 @@ StoreOptions StoreOptions::Draw(const RunRequest& request, const std::set<Featur
     cluster.node.flush_log_entries = random.Between(1, 5);
     cluster.node.compact_log_entries = random.Between(1, 5);
   }
+  options.has_cluster_wide_sessions = SimWorld(request.seed).Stream("sessions").Chance(1, 3);
   return options;
 }
 

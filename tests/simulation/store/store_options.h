@@ -50,6 +50,7 @@ struct StoreOptions {
   // One wall clock at a time is wrong by seconds or days, and no clock drifts.
   bool has_one_wrong_clock = false;
   bool has_lagging_leaders = false;
+  bool has_cluster_wide_sessions = false;
 };
 
 }  // namespace flotilla::simulation::store

@@ -289,7 +289,8 @@ std::vector<uint64_t> StoreWorld::Regime() const {
 
 // Situations that are rare enough to be lost by a change to the world.
 constexpr std::string_view kRareSituations =
-    "backup.point_checked call.batch_undone call.denied call.refused call.unknown "
+    "backup.point_checked call.batch_undone call.in_cluster_wide_session call.denied call.refused "
+    "call.unknown "
     "cluster.link_stays_broken cluster.membership_changed cluster.settings_changed "
     "cluster.shard_split cluster.transferred error.REASON_DISK_FULL error.REASON_TXN_CONFLICT "
     "error.REASON_QUOTA_EXCEEDED error.REASON_RATE_LIMITED lock.served_in_order redis.moved "

@@ -69,10 +69,12 @@ class NativeCall : public std::enable_shared_from_this<NativeCall> {
   void Start() {
     const std::string home = HomeKey();
     if (home.empty() || caller_.random.Chance(1, 2)) return Attempt();
-    session_ = &caller_.sessions[sharding::SlotOf(home)];
+    session_ = &caller_.sessions[is_cluster_wide_ ? sharding::Slot{0} : sharding::SlotOf(home)];
     if (!session_->token.empty()) return StartInSession();
     v1::PipelineOperation open;
-    open.mutable_open_session()->set_key(home);
+    open.mutable_open_session()->set_all_shards(is_cluster_wide_);
+    if (!is_cluster_wide_ || caller_.random.Chance(1, 2))
+      open.mutable_open_session()->set_key(home);
     caller_.SetTimeout(HeaderOf(open));
     caller_.context.ports.Send(to_, open,
                                [this, self = shared_from_this()](const v1::PipelineResult& result) {
@@ -88,7 +90,7 @@ class NativeCall : public std::enable_shared_from_this<NativeCall> {
   std::string HomeKey() const {
     const auto& conditions = operation_.txn().conditions();
     if (Writable().empty() || operation_.has_lock() || operation_.has_renew_lease() ||
-        std::ranges::any_of(conditions, &v1::Condition::has_range_count))
+        (!is_cluster_wide_ && std::ranges::any_of(conditions, &v1::Condition::has_range_count)))
       return "";
     std::map<sharding::Slot, std::string> keys;
     for (const auto& [permission, key] : request_->access().needs)
@@ -141,10 +143,11 @@ class NativeCall : public std::enable_shared_from_this<NativeCall> {
     if (error.outcome() != v1::OUTCOME_NOT_APPLIED || IsAnswer(error))
       HeaderOf(operation_).set_first_try(false);
     if (!result.has_error() || IsAnswer(error)) {
+      if (is_cluster_wide_) caller_.context.run.record.Mark("call.in_cluster_wide_session");
       // The answer is lost on its way.
       if (caller_.context.run.safety_phase && retries_left_ > 0 && caller_.random.Chance(1, 10))
         return Retry();
-      if (pending_ > 0) Acknowledge();
+      if (pending_ > 0 && !is_cluster_wide_) Acknowledge();
       return Finish(result);
     }
     if (pending_ > 0) return;
@@ -186,6 +189,7 @@ class NativeCall : public std::enable_shared_from_this<NativeCall> {
   std::string lease_;
   NativeDone done_;  // null once it has run
   const RequestPtr request_;
+  const bool is_cluster_wide_ = caller_.context.options.has_cluster_wide_sessions;
   Caller::Session* session_ = nullptr;
   int pending_ = 0;
   int retries_left_ = 2;
