@@ -34,6 +34,9 @@ def generate(out: pathlib.Path) -> None:
     for file in (out / "grpc_protocols").rglob("*.py"):
         file.write_text(file.read_text().replace("from grpc.", "from grpc_protocols."))
     sys.path.insert(0, str(out))
+    # The Python library looks for stubs only when it is imported.
+    if library := sys.modules.get("flotilla"):
+        library.__path__.append(str(out / "flotilla"))
 
 
 class Modules:

@@ -51,7 +51,9 @@ def default_cluster(scratch: pathlib.Path) -> Iterator[Shells]:
     """Three nodes without TLS, and a shell in an empty directory that is set up to use them."""
     nodes = with_redis_ports(plan(scratch))
     (scratch / "home").mkdir()
-    environment = _environment(PATH=f"{PROGRAMS}:{os.environ['PATH']}", FLOTILLA_SOURCE=str(SOURCE),
+    environment = _environment(PATH=f"{PROGRAMS}:/usr/bin:{os.environ['PATH']}",
+                               PYTHONPATH=str(SOURCE / "client" / "python"),
+                               FLOTILLA_SOURCE=str(SOURCE),
                                FLOTILLA_ENDPOINTS=",".join(node.client for node in nodes))
     with LocalCluster(nodes), _one_shell(scratch / "home", environment,
                                          _usual_ports(nodes)) as shells:

@@ -1,0 +1,212 @@
+"""Retries a call until its deadline, and keeps track of what may have become of it."""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import copy
+import os
+import random
+from collections.abc import Callable, Coroutine
+from typing import Any
+
+from ._codec import Fields
+from ._connection import Connection, check_process
+from ._errors import (ClientClosed, FlotillaError, Outcome, ResourceExhausted, Unauthenticated,
+                      Unavailable, is_transient)
+from ._handles import Handle
+from ._nodes import Nodes
+from ._sessions import Sessions, WriteId
+from ._settings import Settings
+from ._timing import Duration, milliseconds, now, seconds, time_limit, wait_at_most
+
+# The first attempt gets this long. Later ones get more, in case the cluster is merely slow.
+PATIENCE_SECONDS = 1.0
+_PATIENCE_SECONDS_MAX = 30.0
+# More would only queue up until they time out, and then be sent again.
+_ATTEMPTS_AT_ONCE = 1024
+# Renewals must not queue behind other calls, and waiting locks must not hold those up.
+_UNQUEUED = ("renew_lease", "revoke_lease", "lock")
+_WRITES_OUTSIDE_SESSIONS = ("delete_range", "revoke_lease")
+# The session stores these as the write's result, so no earlier attempt has had another.
+_STORED_FAILURES = ("NOT_A_NUMBER", "NUMBER_OVERFLOW", "VALUE_TOO_LARGE")
+
+
+class Core:
+    """The state of one client. It belongs to the event loop of its first call."""
+
+    def __init__(self, settings: Settings, traceparent: Callable[[], str | None] | None) -> None:
+        self.settings, self.traceparent = settings, traceparent
+        self.nodes, self.sessions = Nodes(settings), Sessions()
+        self.room = asyncio.Semaphore(_ATTEMPTS_AT_ONCE)
+        self.handles: set[Handle] = set()
+        self.is_closing = False
+        self._closed = asyncio.Event()
+        self._tasks: set[asyncio.Task[Any]] = set()
+        self._owner: tuple[int, asyncio.AbstractEventLoop] | None = None
+
+    def timeout(self, given: Duration | None) -> float:
+        return self.settings.timeout if given is None else seconds("timeout", given)
+
+    async def call(self, name: str, request: Fields, timeout: Duration | None, *,
+                   written_key: bytes | None = None, patience: float = PATIENCE_SECONDS) -> Any:
+        """A call with `written_key` runs in a session. All others must be safe to repeat."""
+        self._check_owner()
+        return await _Call(self, name, request, written_key, patience, self.timeout(timeout)).run()
+
+    def register(self, handle: Handle) -> None:
+        self._check_owner()
+        if self.is_closing:
+            raise ClientClosed("the client is closed")
+        self.handles.add(handle)
+
+    def spawn(self, work: Coroutine[Any, Any, Any]) -> asyncio.Task[Any]:
+        """Runs `work` in the background. `close` waits for it."""
+        def forget(task: asyncio.Task[Any]) -> None:
+            self._tasks.remove(task)
+            with contextlib.suppress(FlotillaError, asyncio.CancelledError):
+                task.result()
+
+        task = asyncio.create_task(work)
+        self._tasks.add(task)
+        task.add_done_callback(forget)
+        return task
+
+    async def sleep(self, duration: float) -> None:
+        await wait_at_most(duration, self._closed)
+
+    async def close(self) -> None:
+        if self._closed.is_set() or self._owner and self._owner[0] != os.getpid():
+            return
+        self._check_owner()
+        self.is_closing = True
+        try:
+            for handle in list(self.handles):
+                handle._abandon()
+            if self._tasks:
+                await asyncio.wait(self._tasks)
+        finally:
+            self._closed.set()
+            await self.nodes.close()
+
+    def _check_owner(self) -> None:
+        loop = asyncio.get_running_loop()
+        self._owner = self._owner or (os.getpid(), loop)
+        check_process(self._owner[0])
+        if self._owner[1] is not loop:
+            raise RuntimeError("an AsyncClient works only in the event loop of its first call")
+
+
+class Retries:
+    """Decides where and when a call or a watch is tried next."""
+
+    def __init__(self, core: Core, patience: float) -> None:
+        self._core = core
+        self.patience = patience
+        self.connection: Connection | None = None
+        self._avoid: Connection | None = None
+        self._pause = 0.005
+
+    async def connect(self) -> Connection:
+        self.connection = None
+        self.connection = await self._core.nodes.connection(self._avoid)
+        return self.connection
+
+    def leave_node(self) -> None:
+        if self.connection:
+            self._avoid = self.connection
+            self._core.nodes.replace(self.connection)
+
+    def may_follow(self, error: FlotillaError) -> bool:
+        is_renewed = (isinstance(error, Unauthenticated) and self.connection is not None
+                      and self._core.settings.login.renew(self.connection.identity))
+        # A node that times out may be cut off from the others.
+        if is_renewed or isinstance(error, Unavailable) and error.reason != "LEADERSHIP_LOST":
+            self.leave_node()
+        if error.reason == "DEADLINE_EXCEEDED" and self.connection:
+            self.patience = min(1.5 * self.patience, _PATIENCE_SECONDS_MAX)
+        return is_renewed or is_transient(error)
+
+    async def back_off(self, error: FlotillaError) -> None:
+        self._pause = min(2 * self._pause, self.patience / 4, 0.5)
+        await self._core.sleep(error.retry_after + random.uniform(0, self._pause))
+
+
+class _Call:
+    def __init__(self, core: Core, name: str, request: Fields, written_key: bytes | None,
+                 patience: float, timeout: float) -> None:
+        self._core, self._name, self._request, self._key = core, name, request, written_key
+        self._retries = Retries(core, patience)
+        self._timeout, self._deadline = timeout, now() + timeout
+        self._write: WriteId | None = None
+        self._outcome = Outcome.NOT_APPLIED  # of all attempts so far
+        self._last_error: FlotillaError | None = None
+        self._has_begun = False
+
+    async def run(self) -> Any:
+        try:
+            with time_limit(self._timeout):
+                return await self._retry()
+        except TimeoutError:
+            error = self._last_error or self._explain_timeout()
+            error.message = f"timed out after {self._timeout:.3g} s: {error.message}"
+        except FlotillaError as failure:
+            error = failure
+        finally:
+            if self._write:
+                self._write.finish()
+            # Otherwise callers that give up early would stay with a dead node for ever.
+            connection = self._retries.connection
+            if connection and now() - connection.unserved_since > self._retries.patience:
+                self._retries.leave_node()
+        is_write = self._key is not None or self._name in _WRITES_OUTSIDE_SESSIONS
+        error.outcome = self._outcome if is_write else Outcome.NOT_APPLIED
+        raise error
+
+    async def _retry(self) -> Any:
+        while True:
+            try:
+                if self._name in _UNQUEUED:
+                    return await self._attempt()
+                async with self._core.room:
+                    return await self._attempt()
+            except FlotillaError as error:
+                self._last_error = error
+                if not self._may_retry(error):
+                    raise
+            await self._retries.back_off(self._last_error)
+
+    async def _attempt(self) -> Any:
+        self._has_begun = True
+        connection, patience = await self._retries.connect(), self._retries.patience
+        if self._key is not None and self._write is None:
+            self._write = await self._core.sessions.begin_write(connection, self._key, patience)
+        header: Fields = {"timeout_ms": milliseconds(min(patience, self._deadline - now())),
+                          "traceparent": self._core.traceparent and self._core.traceparent()}
+        before, self._outcome = self._outcome, Outcome.UNKNOWN
+        if self._write:
+            header |= self._write.header() | {"first_try": before is Outcome.NOT_APPLIED}
+        try:
+            return await connection.call(self._name, {"header": header, **self._request}, patience)
+        except FlotillaError as error:
+            if error.reason in _STORED_FAILURES:
+                self._outcome = Outcome.NOT_APPLIED
+            else:
+                self._outcome = before if error.outcome is Outcome.NOT_APPLIED else error.outcome
+            raise
+
+    def _may_retry(self, error: FlotillaError) -> bool:
+        if self._write and error.reason == "SESSION_UNKNOWN":
+            self._core.sessions.drop(self._write.session)
+            self._write.finish()
+            self._write = None
+            # In another session, a write that has been applied would be applied again.
+            return self._outcome is Outcome.NOT_APPLIED
+        return self._retries.may_follow(error) and self._outcome is not Outcome.APPLIED
+
+    def _explain_timeout(self) -> FlotillaError:
+        if not self._has_begun:
+            return ResourceExhausted("the client has too many calls under way", "CLIENT_OVERLOADED")
+        if connection := self._retries.connection:
+            return Unavailable(f"{connection.address} does not answer", "DEADLINE_EXCEEDED")
+        return copy.copy(self._core.nodes.last_error)

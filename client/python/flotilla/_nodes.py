@@ -1,0 +1,140 @@
+"""Chooses the node that gets a client's requests, and another when it fails."""
+
+import asyncio
+import copy
+import math
+import random
+import weakref
+from typing import Any
+
+from ._connection import Connection
+from ._errors import ClientClosed, FlotillaError, Unauthenticated, Unavailable
+from ._settings import Settings
+from ._timing import now
+
+# The next address is tried after this long, while the earlier attempts go on.
+_HEAD_START_SECONDS = 0.2
+_CONNECT_SECONDS = 10.0
+_ROUND_PAUSE_SECONDS = 0.05
+# For so long, an address that has been tried comes after the others.
+_AVOID_SECONDS = 30.0
+
+
+class Nodes:
+    def __init__(self, settings: Settings) -> None:
+        self._settings = settings
+        self._cluster_id = 0
+        self._zones: dict[str, str] = {}  # by the addresses that the nodes advertise
+        self._tried_at: dict[str, float] = {}
+        self._current: Connection | None = None
+        self._connections: weakref.WeakSet[Connection] = weakref.WeakSet()
+        self._search: asyncio.Task[FlotillaError | None] | None = None
+        self._dials: dict[str, asyncio.Task[None]] = {}
+        self._seek_zone_at = 0.0
+        self._refusal: FlotillaError | None = None
+        self._is_closed = False
+        self._silence = Unavailable(f"no answer from {', '.join(settings.endpoints)}")
+        self.last_error: FlotillaError = self._silence
+
+    async def connection(self, avoid: Connection | None = None) -> Connection:
+        """Returns `avoid` only if no new connection can be made."""
+        usable, error = self._usable(), None
+        if not self._is_closed and (usable is None or usable is avoid):
+            error = await asyncio.shield(self._start_search())
+        if self._is_closed:
+            raise ClientClosed("the client is closed")
+        if (usable := self._usable()) is None:
+            raise copy.copy(error or self.last_error)
+        if (zone := self._settings.zone) and now() > self._seek_zone_at:
+            self._seek_zone_at = now() + _AVOID_SECONDS
+            if self._zones.get(usable.address) != zone and zone in self._zones.values():
+                self._start_search()
+        return usable
+
+    def replace(self, connection: Connection) -> None:
+        """The connection serves other calls meanwhile, since the fault may be that of one shard."""
+        if connection is self._current and not self._is_closed:
+            self._start_search()
+
+    async def close(self) -> None:
+        self._is_closed = True
+        for connection in list(self._connections):
+            connection.close(ClientClosed("the client is closed"))
+        for dial in self._dials.values():
+            dial.cancel()
+        if self._search:
+            await asyncio.wait([self._search, *self._dials.values()])
+
+    def _usable(self) -> Connection | None:
+        return self._current if self._current and not self._current.failure else None
+
+    def _start_search(self) -> asyncio.Task[FlotillaError | None]:
+        if self._search is None or self._search.done():
+            if self._current:
+                self._tried_at[self._current.address] = now()
+            self._search = asyncio.create_task(self._try_each_address(self._current))
+        return self._search
+
+    def _candidates(self) -> list[str]:
+        given, zone = self._settings.endpoints, self._settings.zone
+        long_ago = now() - _AVOID_SECONDS
+        ranked = sorted({*given, *self._zones}, key=lambda address: (
+            max(long_ago, self._tried_at.get(address, -math.inf)),
+            bool(zone) and self._zones.get(address) != zone, address not in given, random.random()))
+        # Behind a load balancer, none of the advertised addresses may be reachable.
+        ranked.insert(2, next(address for address in ranked if address in given))
+        return list(dict.fromkeys(ranked))
+
+    async def _try_each_address(self, old: Connection | None) -> FlotillaError | None:
+        def is_over() -> bool:
+            return self._is_closed or self._current is not old or self._refusal is not None
+
+        self._settings.login.reload_tls()
+        for address in self._candidates():
+            self._dials = {to: dial for to, dial in self._dials.items() if not dial.done()}
+            if address not in self._dials and not is_over():
+                self._tried_at[address] = now()
+                self._dials[address] = asyncio.create_task(self._dial(address))
+                await asyncio.wait(self._dials.values(), timeout=_HEAD_START_SECONDS,
+                                   return_when=asyncio.FIRST_COMPLETED)
+        if not is_over():
+            await asyncio.sleep(_ROUND_PAUSE_SECONDS)
+        refusal, self._refusal = self._refusal, None
+        return refusal
+
+    async def _dial(self, address: str) -> None:
+        """Writes go only to a node that has answered, so a dead one leaves no unknown outcomes."""
+        identity, connection = self._settings.login.identity, None
+        try:
+            self._connections.add(connection := Connection(address, identity))
+            self._adopt(connection, await connection.first_response(
+                "ClusterService", "GetShardMap", {}, _CONNECT_SECONDS))
+        except FlotillaError as error:
+            is_renewed = isinstance(error, Unauthenticated) and self._settings.login.renew(identity)
+            # From here, an advertised address may lead to some other server.
+            if is_renewed or address not in self._settings.endpoints:
+                return
+            if isinstance(error, (Unauthenticated, ClientClosed)):
+                self._refusal = error
+                return
+            if error.reason == "UNREACHABLE" and not self._cluster_id:
+                error.message += "; check the address, and " + (
+                    "the TLS files" if identity.tls else "set FLOTILLA_CERTS if the node uses TLS")
+            self.last_error = error
+        finally:
+            if connection and connection is not self._current:
+                connection.retire()
+
+    def _adopt(self, connection: Connection, shard_map: Any) -> None:
+        if self._cluster_id not in (0, shard_map.cluster_id, shard_map.restored_from_cluster_id):
+            raise Unavailable(f"{connection.address} does not belong to the cluster that this "
+                              "client reached first")
+        self._cluster_id = shard_map.cluster_id
+        self._zones = {node.client_address: node.zone for node in shard_map.nodes
+                       if node.client_address}
+        if self._current:
+            self._current.retire()
+        self._current, self._refusal, self.last_error = connection, None, self._silence
+        for address, dial in self._dials.items():
+            if address != connection.address:
+                dial.cancel()

@@ -1,0 +1,223 @@
+"""The Python library when responses get lost, nodes fail, and callers give up."""
+
+import asyncio
+import concurrent.futures
+import signal
+import threading
+from collections.abc import Callable, Iterator
+from typing import Any
+
+import pytest
+
+import flotilla
+from chaos.clusters import addresses
+from chaos.clusters.grpc_cluster import ONE_SHARD, GrpcCluster
+from chaos.clusters.processes import wait_until
+from flotilla import AsyncClient, Client, Op, Outcome
+from python_client.proxy import Proxy
+from web import tool
+
+
+@pytest.fixture
+def proxied(proxy: Proxy, client: Client) -> Iterator[Client]:
+    with Client(proxy.address, timeout=30) as made:
+        made.delete("opens a session")
+        yield made
+
+
+def failure_of(call: Callable[..., object], *args: Any, **kwargs: Any) -> tuple[type, Outcome]:
+    with pytest.raises(flotilla.FlotillaError) as caught:
+        call(*args, **kwargs)
+    return caught.type, caught.value.outcome
+
+
+def test_lost_responses_repeat_nothing(proxy: Proxy, proxied: Client) -> None:
+    proxy.losses.update(increment=2, txn=2, lock=1, grant_lease=1, revoke_lease=1)
+    assert proxied.increment("a") == 1
+    assert [header.first_try for header in proxy.headers("increment")[:3]] == [True, False, False]
+    with proxied.lock("l", wait=0):
+        proxied.transact(lambda tx: (tx.get("a"), tx.increment("a"), tx.increment("b")))
+    scan = proxied.scan(snapshot=True, page_size=1)
+    assert next(scan).value == b"2"
+    proxy.losses.update(snapshot_scan=1)
+    assert [entry.value for entry in scan] == [b"1"] and not proxy.losses.total()
+
+
+def test_a_write_is_unknown_only_if_it_was_sent(proxy: Proxy, proxied: Client) -> None:
+    proxy.is_silent = True
+    unavailable = flotilla.Unavailable
+    assert failure_of(proxied.put, "k", "v", timeout=0.2) == (unavailable, Outcome.UNKNOWN)
+    assert failure_of(proxied.get, "k", timeout=0.2) == (unavailable, Outcome.NOT_APPLIED)
+    with Client(f"{addresses.LOOPBACK}:{addresses.free_ports(1)[0]}", timeout=0.2) as nowhere:
+        for call in (nowhere.increment, nowhere.lock, nowhere.watch):
+            assert failure_of(call, "k") == (unavailable, Outcome.NOT_APPLIED)
+
+
+def test_an_ended_session_is_replaced_only_if_nothing_was_applied(
+        proxy: Proxy, proxied: Client, make_cluster: Callable[..., GrpcCluster]) -> None:
+    stranger = make_cluster(1, ONE_SHARD).start().nodes[0]
+    with Proxy(stranger) as other_proxy, Client(other_proxy.address, timeout=30) as other:
+        other.put("k", "v")
+    token = other_proxy.headers("put")[0].session_token
+
+    def change(operation: Any) -> None:
+        if operation.HasField("txn") and next(is_foreign, False):
+            operation.txn.header.session_token = token
+
+    proxy.change_operation, is_foreign = change, iter([True])
+    proxied.transact(lambda tx: tx.increment("n"))
+    proxy.losses["txn"], is_foreign = 1, iter([False, True])
+    with pytest.raises(flotilla.FlotillaError, match="SESSION_UNKNOWN, outcome UNKNOWN"):
+        proxied.transact(lambda tx: tx.increment("n"))
+    assert proxied.increment("n") == 3
+
+
+def test_an_old_session_takes_no_new_writes(proxy: Proxy, proxied: Client,
+                                            monkeypatch: pytest.MonkeyPatch) -> None:
+    proxied.put("k", "v")
+    monkeypatch.setattr(flotilla._sessions, "now", lambda: flotilla._timing.now() + 300)
+    proxied.put("k", "v")
+    assert len({header.session_token for header in proxy.headers("put")}) == 2
+
+
+def test_a_stuck_write_holds_up_no_others(proxy: Proxy, client: Client) -> None:
+    async def main() -> None:
+        async with AsyncClient(proxy.address, timeout=30) as aio:
+            stuck = asyncio.create_task(aio.append("stuck", "x", timeout=120))
+            await asyncio.gather(*(aio.increment("n") for _ in range(4500)))
+            proxy.is_delivered = lambda _: True
+            await stuck
+
+    proxy.is_delivered = lambda operation: not operation.HasField("append")
+    asyncio.run(main())
+    assert [entry.value for entry in client.scan()] == [b"4500", b"x"]
+
+
+def test_a_node_without_sessions_for_all_shards_asks_for_an_upgrade(proxy: Proxy) -> None:
+    def change(operation: Any) -> None:
+        if operation.HasField("open_session"):
+            operation.open_session.all_shards = False
+
+    proxy.change_operation = change
+    with Client(proxy.address, timeout=30) as old:
+        with pytest.raises(flotilla.Unsupported, match="upgrade the cluster.*NOT_APPLIED"):
+            old.put("never", "v")
+        assert old.get("never") is None
+
+
+def test_another_cluster_is_refused_and_so_are_its_cursors(
+        proxy: Proxy, proxied: Client, make_cluster: Callable[..., GrpcCluster]) -> None:
+    with proxied.watch("k") as watch:
+        cursor = watch.next().cursor
+    proxy.node = make_cluster(1, ONE_SHARD).start().nodes[0]
+    proxy.losses["get"] = 1
+    with pytest.raises(flotilla.Unavailable, match="does not belong"):
+        proxied.get("k", timeout=2)
+    with Client(proxy.address, timeout=30) as other:
+        assert failure_of(other.watch, "k", cursor=cursor)[0] is flotilla.Compacted
+        assert other.watch("k", cursor=cursor, list_if_compacted=True).next().reset
+
+
+def test_a_holder_that_is_cut_off_knows_before_its_successor(
+        proxy: Proxy, proxied: Client, client: Client) -> None:
+    with pytest.raises(flotilla.LeaseLost, match="in time"), proxied.lock("l", ttl=2) as first:
+        proxy.is_delivered = lambda _: False
+        with client.lock("l"):
+            assert first.lost
+        proxy.is_delivered = lambda _: True
+        assert not proxied.txn([first.fence], [Op.put("k", "late")])
+
+
+def test_a_waiter_outlasts_its_lease(proxy: Proxy, proxied: Client, client: Client) -> None:
+    proxy.is_delivered = lambda operation: not operation.HasField("renew_lease")
+    with concurrent.futures.ThreadPoolExecutor() as pool, client.lock("l"):
+        waiter = pool.submit(proxied.lock, "l", ttl=1.8, wait=60)
+        wait_until(lambda: len(proxy.headers("grant_lease")) > 1, "it asks for another lease")
+        proxy.is_delivered = lambda _: True
+    assert client.txn([waiter.result().fence])
+
+
+def test_cancellation(proxy: Proxy, client: Client) -> None:
+    async def wait_for_lock(aio: AsyncClient) -> None:
+        try:
+            await aio.lock("l", ttl=600)
+        finally:
+            with pytest.raises(flotilla.Unavailable):
+                await aio.get("k", timeout=0.05)
+            await aio.put("k", "cleaned up")
+
+    async def main() -> None:
+        async with AsyncClient(proxy.address, timeout=30) as aio, aio.watch("k") as watch:
+            await watch.next()
+            async with await asyncio.create_task(aio.lock("l")):
+                tasks = [asyncio.create_task(each) for each in (wait_for_lock(aio), watch.next())]
+                await asyncio.to_thread(wait_until, lambda: proxy.headers("lock")[1:], "it waits")
+                for task in tasks:
+                    task.cancel()
+                await asyncio.wait(tasks)
+                assert tasks[0].cancelled() and client.get("k")
+            await aio.lock("l", wait=20)
+            batch = await anext(batch async for batch in watch if batch.events)
+            assert batch.events[0].entry.value == b"cleaned up"
+
+    proxy.is_delivered = lambda operation: not operation.HasField("get")
+    asyncio.run(main())
+
+
+def test_close_ends_everything(proxy: Proxy, proxied: Client, client: Client) -> None:
+    proxy.is_delivered = lambda operation: not operation.HasField("put")
+    client.lock("taken")
+    held = proxied.lock("held", ttl=600)
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        watch = pool.submit(list, proxied.watch("k"))
+        write = pool.submit(failure_of, proxied.put, "k", "v")
+        waiter = pool.submit(failure_of, proxied.lock, "taken")
+        wait_until(lambda: proxy.headers("put") and proxy.headers("lock")[1:], "both are sent")
+        proxied.close()
+    assert write.result() == (flotilla.ClientClosed, Outcome.UNKNOWN)
+    assert waiter.result() == failure_of(proxied.get, "k") == (
+        flotilla.ClientClosed, Outcome.NOT_APPLIED)
+    assert watch.exception() is None and held.lost and client.get("held") is None
+    client.close()
+    assert Client(proxy.address, timeout=30).get("taken") is None  # It is collected, not closed.
+    wait_until(lambda: not any("flotilla" in each.name for each in threading.enumerate()),
+               "all threads end")
+
+
+def test_writes_a_watch_and_a_lock_survive_a_pause_a_split_and_a_kill(
+        make_cluster: Callable[..., GrpcCluster]) -> None:
+    cluster = make_cluster(flags=ONE_SHARD).start()
+    first, second, _ = cluster.leader_first()
+    sums: list[int] = []
+    stopping = threading.Event()
+
+    def write() -> None:
+        while not stopping.wait(0.02):
+            sums.append(client.batch([Op.increment("a"), Op.increment("b")])[0].number)
+
+    def await_more() -> None:
+        goal = len(sums) + 10
+        wait_until(lambda: len(sums) > goal, "the writes go on")
+
+    with (Client(first.client, timeout=60) as client, client.lock("l", ttl=15),
+          client.watch("b", progress_interval=0.1) as watch,
+          concurrent.futures.ThreadPoolExecutor() as pool):
+        writers = [pool.submit(write) for _ in range(3)]
+        try:
+            await_more()
+            cluster.wait_until_operable()
+            tool(second, "shard", "split", 1)
+            first.process.send_signal(signal.SIGSTOP)
+            await_more()
+            first.process.send_signal(signal.SIGCONT)
+            for node in cluster.nodes:
+                node.kill()
+                node.start()
+            await_more()
+        finally:
+            stopping.set()
+        assert not any(writer.exception() for writer in writers)
+        seen: list[int] = []
+        wait_until(lambda: seen.extend(int(each.entry.value) for each in watch.next(30).events)
+                   or len(seen) >= len(sums), "the watch catches up")
+        assert seen == sorted(sums) == list(range(1, len(sums) + 1))

@@ -1,0 +1,150 @@
+"""The Python library as users get it: installed from a wheel, in programs of their own."""
+
+import os
+import pathlib
+import re
+import shutil
+import subprocess
+import sys
+import textwrap
+from collections.abc import Callable
+
+import pytest
+from google.protobuf import descriptor_pb2, descriptor_pool
+
+from chaos.clients.installation import PIP_OPTIONS, install_python
+from chaos.clusters import python_api
+from chaos.clusters.node import Node
+from chaos.clusters.python_api import SOURCE, api
+from flotilla import Client, EventType, Outcome, _codec, _schema
+
+Run = Callable[[str], str]
+
+
+@pytest.fixture(scope="module")
+def python(tmp_path_factory: pytest.TempPathFactory) -> pathlib.Path:
+    directory = tmp_path_factory.mktemp("wheel")
+    source = shutil.copytree(SOURCE / "client" / "python", directory / "source",
+                             ignore=shutil.ignore_patterns("build", "*.egg-info"))
+    subprocess.run([sys.executable, "-m", "pip", "wheel", *PIP_OPTIONS, "--no-deps", source],
+                   cwd=directory, check=True)
+    version, = re.findall(r"Flotilla VERSION (\S+)", (SOURCE / "CMakeLists.txt").read_text())
+    wheel = directory / f"flotilla_client-{version}-py3-none-any.whl"
+    assert wheel.exists(), "pyproject.toml and CMakeLists.txt must have the same version"
+    return install_python(directory / "venv", str(wheel))
+
+
+@pytest.fixture
+def run(python: pathlib.Path, shared_node: Node, tmp_path: pathlib.Path) -> Run:
+    def run(program: str) -> str:
+        (tmp_path / "main.py").write_text(textwrap.dedent(program))
+        done = subprocess.run(
+            [python, "main.py"], cwd=tmp_path, capture_output=True, text=True, timeout=60,
+            env=dict(os.environ, FLOTILLA_ENDPOINTS=shared_node.client, FLOTILLA_TIMEOUT="30s"))
+        assert (done.returncode, done.stderr) == (0, "")
+        return done.stdout.strip()
+    return run
+
+
+def test_the_schema_is_that_of_the_proto_files(tmp_path: pathlib.Path) -> None:
+    files = [f"flotilla/v1/{name}.proto" for name in ("cluster", "watch")]
+    subprocess.run(["protoc", "--include_imports", "-o", tmp_path / "set", *files,
+                    "google/rpc/status.proto"], cwd=SOURCE / "proto", check=True)
+    pool = descriptor_pool.DescriptorPool()
+    for file in descriptor_pb2.FileDescriptorSet.FromString((tmp_path / "set").read_bytes()).file:
+        pool.Add(file)
+    for name, fields in _codec.FIELDS.items():
+        message = pool.FindMessageTypeByName(name if "google" in name else f"flotilla.v1.{name}")
+        for ours in fields.values():
+            field = message.fields_by_name[ours.name]
+            scalar = descriptor_pb2.FieldDescriptorProto.Type.Name(field.type).lower()
+            kind = (field.message_type.full_name.removeprefix("flotilla.v1.") if field.message_type
+                    else re.sub(r"type_|\d+", "", scalar).replace("enum", "uint"))
+            assert (ours.tag >> 3, ours.type, ours.is_repeated) == (
+                field.number, kind, field.label == field.LABEL_REPEATED), field.full_name
+    assert api.error.Reason.items() == [(f"REASON_{name}", number)
+                                        for number, name in _schema.REASONS.items()]
+    assert api.error.Outcome.items()[1:] == [(f"OUTCOME_{o.name}", o.value) for o in Outcome]
+    assert api.watch.WatchEvent.Type.items()[1:] == [(f"TYPE_{t.name}", t.value) for t in EventType]
+
+
+def test_the_codec_skips_fields_of_later_releases_and_refuses_cut_messages() -> None:
+    unknown = b"\x78\x81\x01" + b"\x79" + bytes(8) + b"\x7a\x01x" + b"\x7d" + bytes(4)
+    data = unknown + api.kv.KeyValue(key=b"key", version=2**64 - 1).SerializeToString()
+    assert vars(_codec.decode("KeyValue", data)) == {"key": b"key", "version": 2**64 - 1}
+    for size in (len(unknown) + 3, len(data) - 1):
+        with pytest.raises(LookupError):
+            _codec.decode("KeyValue", data[:size])
+
+
+def test_the_readme(run: Run) -> None:
+    program, = re.findall(r"```python\n(.*?)```", (SOURCE / "README.md").read_text(), re.DOTALL)
+    assert run(program) == "b'hello'"
+
+
+def test_it_needs_no_protobuf_and_hides_no_stubs(run: Run, tmp_path: pathlib.Path) -> None:
+    protos = SOURCE / "proto"
+    python_api._compile(protos, list(protos.glob("flotilla/v1/*.proto")), tmp_path)
+    assert run("""
+        import sys, flotilla
+        flotilla.Client().put("k", "v")
+        assert "google.protobuf" not in sys.modules
+        from flotilla.v1 import kv_pb2, kv_service_pb2_grpc
+        print(kv_pb2.GetRequest(key=b"k"))
+        """) == 'key: "k"'
+
+
+def test_users_get_the_types(python: pathlib.Path, tmp_path: pathlib.Path) -> None:
+    program = textwrap.dedent("""
+        from flotilla import AsyncClient, Client
+        async def use(client: Client, aio: AsyncClient) -> bytes:
+            client.put("k", 1)  # type: ignore[arg-type]
+            client.get("k").value  # type: ignore[union-attr]
+            with client.watch("k") as watch, client.lock("k", ttl=1) as lock:
+                lock.token + next(watch).events[0].entry.key  # type: ignore[operator]
+            async with aio.campaign("k", "v") as leader:
+                await leader.proclaim(1)  # type: ignore[arg-type]
+            return client.transact(lambda tx: tx.scan("k"))[0].key + next(client.scan()).key
+        """)
+    subprocess.run(["mypy", "--strict", "--python-executable", python, "-c", program],
+                   cwd=tmp_path, check=True)
+
+
+def test_ctrl_c_ends_a_wait_and_exit_releases_locks(run: Run, client: Client) -> None:
+    assert run("""
+        import signal, flotilla
+        client = flotilla.Client()
+        first, watch = client.lock("l"), client.watch("l")
+        signal.signal(signal.SIGALRM, signal.default_int_handler)
+        signal.setitimer(signal.ITIMER_REAL, 0.3)
+        try:
+            client.lock("l", ttl=600)
+        except KeyboardInterrupt:
+            first.release()
+        print(client.lock("l", ttl=600, wait=20).lost)
+        """) == "False"
+    assert client.get("l") is None
+
+
+def test_fork(run: Run, client: Client) -> None:
+    assert run("""
+        import os, sys, flotilla
+
+        def in_child(client):
+            if os.fork():
+                assert os.wait()[1] == 0
+                return
+            try:
+                print(client.increment("n"))
+            except flotilla.ClientClosed as error:
+                print(error.reason)
+            sys.exit()
+
+        with flotilla.Client() as client:
+            in_child(client)
+            with client.lock("l") as lock:
+                in_child(client)
+                in_child(flotilla.Client())
+                assert client.txn([lock.fence]) and client.increment("n") == 2
+        in_child(flotilla.Client())
+        """).split() == ["1", "FORKED", "FORKED", "3"]
