@@ -38,6 +38,7 @@ mutants:            ## plant bugs, one at a time: the simulator must find each (
 chaos:              ## break real nodes under load, judge the answers, draw a report (MINUTES=5)
 chaos-matrix:       ## every workload under every fault; it resumes (CELL_S=20)
 chaos-controls:     ## stores broken on purpose: the checkers must detect each
+clients-test:       ## the Go and Python libraries under partitions, kills and splits (MINUTES=2)
 soak:               ## all workloads on one ageing cluster (MINUTES=120, CONTINUE=dir, CONTROL=1)
 check-history:      ## judge any history (FILE=history.jsonl)
 

@@ -80,12 +80,11 @@ class Run:
         scene = Scene(cluster, options.seed)
         schedule = Schedule(scene, recorder, options.faults, say)
         with contextlib.ExitStack() as stack:
-            library = stack.enter_context(Library(cluster.beside("chaos_client"),
-                                                  cluster.endpoints(), self.folder / "client.log"))
+            each_caller = self._callers(cluster, stack)
             service = stack.enter_context(Service(
                 cluster.beside("reshard_load"), cluster.endpoints(), self.folder / "steady.log",
                 recorder, STEADY_SHARE * options.rate))
-            callers = stack.enter_context(Callers(self._callers(cluster, library), recorder,
+            callers = stack.enter_context(Callers(each_caller, recorder,
                                                   (1 - STEADY_SHARE) * options.rate))
             callers.begin()
             time.sleep(WARM_UP_SECONDS)
@@ -108,8 +107,11 @@ class Run:
         return judge.run_summary(self.folder, options, schedule, service, steady, end, unanswered,
                                  left)
 
-    def _callers(self, cluster: Cluster, library: Library) -> list[Caller]:
+    def _callers(self, cluster: Cluster, stack: contextlib.ExitStack) -> list[Caller]:
         """For each workload one that stays with a node, one that roams, and one of our library."""
+        library = stack.enter_context(Library(cluster.beside("chaos_client"), cluster.endpoints(),
+                                              self.folder / "client.log"))
+
         def nodes() -> dict[str, str]:
             return {machine.name: machine.client for machine in cluster.machines.values()}
 

@@ -1,4 +1,4 @@
-"""Callers of the C++ client library: one program (chaos_client) that carries out calls for all."""
+"""Callers of a client library: one program (chaos_client) that carries out calls for all."""
 
 from __future__ import annotations
 

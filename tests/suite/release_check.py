@@ -49,7 +49,7 @@ PARTS = {
     "sim-cluster": "WORLD=cluster FIRST=$FRESH SEEDS=5000 scripts/sim",
     "sim-worlds": "FLOTILLA_SIM_FIRST=$((FRESH + 5000)) ONLY=simulation scripts/run test",
     **targets("sim-large sim-coverage scale-test"),
-    **targets("chaos chaos-controls chaos-matrix", "SEED=$FRESH"),
+    **targets("clients-test chaos chaos-controls chaos-matrix", "SEED=$FRESH"),
     "soak-control": "CONTROL=1 scripts/run soak",
     **targets("soak", "MINUTES=120"),
     **targets("mutants"),
