@@ -193,7 +193,9 @@ func decodeStatus(address string, err error) *Error {
 		e.Code, e.Reason = s.Code(), ErrUnauthenticated
 	case s.Code() == codes.Unimplemented:
 		e.Message += "; is this the client port of a current release?"
-	case strings.Contains(s.Message(), "tls: "): // gRPC keeps only the text of a connection's error
+	// gRPC keeps only the text of a connection's error.
+	case strings.Contains(s.Message(), "handshake failed: tls: "),
+		strings.Contains(s.Message(), "preface: remote error: tls: "):
 		e.Reason = ErrHandshakeFailed
 	case strings.Contains(s.Message(), "server preface"):
 		e.Message += "; the node may require TLS (FLOTILLA_CERTS) or a client certificate"

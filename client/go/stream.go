@@ -50,7 +50,9 @@ func (s *stream) next(response proto.Message) *Error {
 		if err = s.client.renewLogin(s.source, err); !err.isTransient() {
 			return err
 		}
-		s.source.blame()
+		if err.blamesNode() || err.Reason == ErrOverloaded {
+			s.source.blame()
+		}
 		if err := s.backOff(err); err != nil {
 			return err
 		}

@@ -37,7 +37,7 @@ func (c *Client) Transact(ctx context.Context, fn func(*Tx) error) error {
 		}
 		took := min(time.Since(began), 100*time.Millisecond)
 		if conflicts == 0 && len(tx.writes) > 0 {
-			defer c.turns.take(ctx, slices.Min(slices.Collect(maps.Keys(tx.writes))))()
+			defer c.turns.take(ctx, tx.contestedKey())()
 		}
 		r.last = newError(codes.Aborted, ErrConflict,
 			"other writers changed what the transaction read during each of %d attempts", conflicts+1)
@@ -86,6 +86,15 @@ func (tx *Tx) confirm(result error) (conflict bool, err error) {
 		return metLocks(err), err
 	}
 	return !check.Succeeded, result
+}
+
+// contestedKey guesses what the attempt's rivals have in common with it.
+func (tx *Tx) contestedKey() string {
+	if len(tx.ranges) > 0 {
+		return tx.ranges[0].Start
+	}
+	written := slices.Sorted(maps.Keys(tx.writes))
+	return written[max(0, slices.IndexFunc(written, tx.hasRead))]
 }
 
 func metLocks(err error) bool {

@@ -197,7 +197,7 @@ func (tx *Tx) view(key string) *Entry {
 
 func (tx *Tx) sum(entry Entry, delta int64) []byte {
 	n, err := strconv.ParseInt(string(entry.Value), 10, 64)
-	if err != nil || entry.Value[0] == '+' {
+	if err != nil || strconv.FormatInt(n, 10) != string(entry.Value) { // the cluster refuses +1 and 01
 		tx.fail(newError(codes.FailedPrecondition, ErrNotANumber, "%q holds no integer", entry.Key))
 	} else if (n+delta > n) != (delta > 0) {
 		tx.fail(newError(codes.OutOfRange, ErrNumberOverflow, "%q would overflow", entry.Key))

@@ -192,6 +192,8 @@ func (txn Txn) request() (request, error) {
 	for _, op := range slices.Concat(txn.Then, txn.Else) {
 		if op.err != nil {
 			return q, op.err
+		} else if op.message == nil {
+			return q, invalid("an operation is empty; make it with a function such as OpPut")
 		}
 		if op.message.GetGet() == nil {
 			q.effect = exactlyOnce

@@ -1,0 +1,149 @@
+package flotilla
+
+import (
+	"context"
+	"errors"
+	"os"
+	"path/filepath"
+	"reflect"
+	"testing"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	"flotilla/internal/wire"
+)
+
+func check(err error) {
+	if err != nil {
+		panic(err)
+	}
+}
+
+func must[T any](result T, err error) T {
+	check(err)
+	return result
+}
+
+func errorOf[T any](_ T, err error) error { return err }
+
+func equal[T any](t *testing.T, got, want T) {
+	t.Helper()
+	if !reflect.DeepEqual(got, want) {
+		t.Errorf("got %v, want %v", got, want)
+	}
+}
+
+// matches also requires that the error is ErrMaybeApplied only if that is among the targets.
+func matches(t *testing.T, err error, targets ...error) {
+	t.Helper()
+	for _, target := range targets {
+		if !errors.Is(err, target) {
+			t.Errorf("got %v, want %v", err, target)
+		}
+	}
+	if errors.Is(err, ErrMaybeApplied) && !errors.Is(errors.Join(targets...), ErrMaybeApplied) {
+		t.Errorf("got %v, want a known outcome", err)
+	}
+}
+
+func TestSlotsFollowHashTags(t *testing.T) {
+	equal(t, slotOf("123456789"), 0x31c3)
+	equal(t, slotOf("a{123456789}{b}"), 0x31c3)
+	equal(t, slotOf("{}{123456789}") == 0x31c3 || slotOf("{123456789") == 0x31c3, false)
+}
+
+func TestPrefixesOfBinaryKeys(t *testing.T) {
+	for prefix, end := range map[string]string{"": "", "a/": "a0", "\x7f\xff": "\x80", "\xff": ""} {
+		equal(t, Prefix(prefix), Range{prefix, end})
+	}
+}
+
+func TestAShortTTLIsNotRoundedToNone(t *testing.T) {
+	equal(t, must(ttlOf(TTL(time.Nanosecond))), 1)
+}
+
+func TestTheEnvironmentFillsEmptyFields(t *testing.T) {
+	t.Setenv("FLOTILLA_ENDPOINTS", "a, http://b:1/,[::1]\r\n")
+	t.Setenv("FLOTILLA_TIMEOUT", "250ms")
+	t.Setenv("FLOTILLA_ZONE", "east")
+	t.Setenv("FLOTILLA_PASSWORD", " secret\n")
+	config := Config{Zone: "west"}
+	check(config.complete())
+	equal(t, config.Endpoints, []string{"a:6170", "b:1", "[::1]:6170"})
+	equal(t, config.Timeout, 250*time.Millisecond)
+	equal(t, config.Zone, "west")
+	equal(t, config.Credentials.Password, " secret")
+	t.Setenv("FLOTILLA_TIMEOUT", "5")
+	matches(t, new(Config).complete(), ErrInvalidRequest)
+}
+
+func TestBadSettingsAreRefused(t *testing.T) {
+	for _, endpoint := range []string{",", ":1", "a:0", "a:65536", "::1", "a/b", "ftp://a", "https://a"} {
+		config := Config{Endpoints: []string{endpoint}, Credentials: &Credentials{}}
+		matches(t, config.complete(), ErrInvalidRequest)
+	}
+	for _, bad := range []Credentials{{User: "ada"}, {Password: "x"}, {Token: "a b"}, {CertsDir: t.TempDir()},
+		{CAFile: os.DevNull}, {CAFile: "go.mod"}, {CertFile: "go.mod", KeyFile: "go.mod"}} {
+		if _, err := bad.read(); err == nil {
+			t.Errorf("%+v was accepted", bad)
+		}
+	}
+}
+
+func TestASecretIsKeptUntilItIsRefused(t *testing.T) {
+	file, old := filepath.Join(t.TempDir(), "token"), identity{authorization: "Bearer old"}
+	l := login{credentials: Credentials{TokenFile: file}, current: old}
+	equal(t, l.load(old), old) // the file is missing
+	check(os.WriteFile(file, []byte("new\r\n"), 0o600))
+	equal(t, l.load(identity{}), old)
+	equal(t, l.load(old).authorization, "Bearer new")
+}
+
+func TestAStuckWriteHoldsOnlyItsOwnSession(t *testing.T) {
+	first, second := &session{expires: time.Hour}, &session{expires: time.Hour}
+	s := sessions{open: []*session{first, second}}
+	var stuck, c call
+	s.admit(&stuck, 0)
+	for i := 1; i <= sessionWindow; i++ {
+		s.admit(&c, 0)
+		equal(t, c.session == second, i == sessionWindow)
+		s.leave(&c)
+	}
+	equal(t, first.lowest.Load(), stuck.sequence)
+	s.leave(&stuck)
+	equal(t, first.lowest.Load(), sessionWindow)
+	equal(t, s.admit(&c, time.Hour), false) // both are too old
+}
+
+func TestOnlyCallsWithEqualHeadersShareAMessage(t *testing.T) {
+	l, s := &link{pending: map[uint64]*call{}}, &session{token: []byte("token")}
+	traceparent := "00-0123456789abcdef0123456789abcdef-0123456789abcdef-01"
+	ctx := WithTraceparent(WithTraceparent(context.Background(), traceparent), "\xff")
+	for i := range uint64(3) {
+		c := &call{sequence: 300 + i}
+		equal(t, c.encode(&request{name: "put", message: &wire.PutRequest{Key: []byte("k")}}), nil)
+		l.submit(c, header{s, i != 1, time.Second, traceparentOf(ctx)}, never)
+	}
+	equal(t, len(l.queue), 2)
+	var sent wire.PipelineRequest
+	check(proto.Unmarshal(must(proto.Marshal(l.queue[0].message())), &sent))
+	last := sent.Operations[1]
+	equal(t, []uint64{last.Id, last.Sequence}, []uint64{3, 302})
+	equal(t, string(last.GetPut().Key), "k")
+	equal(t, sent.Header.Traceparent, traceparent)
+	equal(t, l.queue[1].message().Header.GetFirstTry(), false)
+}
+
+func TestStaleReadsPreferAHealthyReplicaOfTheZone(t *testing.T) {
+	leader, near := new(link), new(link)
+	known := topology{nodes: map[string]node{"a": {link: leader}, "b": {link: near}},
+		shardMap: &wire.GetShardMapResponse{
+			Nodes: []*wire.Node{{NodeId: 2, ClientAddress: "b", Zone: "east"}},
+			Shards: []*wire.Shard{{LastSlot: slotCount - 1, VoterNodeIds: []uint64{1, 2},
+				Route: &wire.Route{LeaderAddress: "a"}}}}}
+	known.index("east")
+	equal(t, known.choose(7, true, 0) == near && known.choose(7, false, 0) == leader, true)
+	near.blame()
+	equal(t, known.choose(7, true, 0) == leader, true)
+}
