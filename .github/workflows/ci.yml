@@ -33,4 +33,9 @@ jobs:
           # The upgrade test builds the latest release from the history.
           fetch-depth: 0
           persist-credentials: false
+      # Debian's Go is too old for the Go library.
+      - uses: actions/setup-go@v6
+        with:
+          go-version: '1.26'
+          cache-dependency-path: client/go/go.sum
       - run: .ci/run
