@@ -37,6 +37,7 @@ class Case:
     watchers: int = 1
     share_streams: bool = False  # all watches of a connection on one stream, as in the C++ client
     connections: int = 16  # of etcd and of unary calls
+    in_go: bool = False  # puts through the store's own Go client, in place of load_generator
 
     def on_etcd(self) -> "Case":
         connections = max(1, self.connections // self.processes)

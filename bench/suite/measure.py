@@ -7,7 +7,7 @@ import os
 import subprocess
 import time
 
-from bench.suite import machine, targets
+from bench.suite import go_load, machine, targets
 from bench.suite.case import Case, Report
 from chaos.clusters import processes
 from chaos.clusters.node import PROGRAMS
@@ -91,9 +91,10 @@ def _load(case: Case, target: targets.Target, arguments: list[str]) -> Report:
         generators = []
         for number in range(case.processes):
             own = dataclasses.replace(case, seed=case.seed * case.processes + number)
+            command = (go_load.command(own) if case.in_go
+                       else [f"{PROGRAMS}/load_generator", *own.load_arguments()])
             generators.append(stack.enter_context(subprocess.Popen(
-                [f"{PROGRAMS}/load_generator", *own.load_arguments(), *target.arguments,
-                 *arguments], stdout=subprocess.PIPE, text=True)))
+                [*command, *target.arguments, *arguments], stdout=subprocess.PIPE, text=True)))
             stack.callback(generators[-1].kill)
         events = _cause_events(case, target)
         outputs = [generator.communicate(timeout=case.warm_up + case.seconds + GRACE_SECONDS)[0]

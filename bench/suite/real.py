@@ -15,7 +15,7 @@ import signal
 import time
 from collections.abc import Callable, Mapping
 
-from bench.suite import growth, machine, picture, real_figures, targets
+from bench.suite import go_load, growth, machine, picture, real_figures, targets
 from bench.suite.case import Case, Report, beside_etcd
 from bench.suite.measure import is_disturbed, measure_on, progress_line
 from bench.suite.rounds import chosen, quietness, setting
@@ -116,6 +116,13 @@ def _short(cases: Mapping[str, Case], runner: Runner) -> None:
                 runner.run(name, target, case)
 
 
+def _go(runner: Runner) -> None:
+    if go_load.build():
+        _short(beside_etcd({"go_put": Case(in_go=True)}, " etcd"), runner)
+    else:
+        runner.say("go: skipped, because Go is not installed")
+
+
 def _large(runner: Runner) -> None:
     """The gets follow random puts, because a fill in key order leaves tables that never overlap."""
     gets = dataclasses.replace(LARGE, workload="get", seed=runner.rounds)
@@ -173,7 +180,7 @@ def _queue(runner: Runner) -> None:
 
 GROUPS: dict[str, Callable[[Runner], None]] = {
     **{name: functools.partial(_short, cases) for name, cases in SHORT.items()},
-    "large": _large, "ttl": _ttl, "sustained": _sustained,
+    "go": _go, "large": _large, "ttl": _ttl, "sustained": _sustained,
     "idle": _idle, "busy_keys": _busy_keys, "queue": _queue, "large_shard": _large_shard,
 }
 # ONLY=growth stands for these.

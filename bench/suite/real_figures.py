@@ -25,11 +25,12 @@ LAST_LINE = ("ttl_present_share", "put_ttl_share", "get_3m_ratio", "put_16k_rati
              "sustained_last_share", "sustained_slowest_second", "write_amplification",
              "large_shard_slowest_second", "put_256shards_share", "scan_128shards_ratio",
              "idle_256shards_percent", "queue_aged_cost", "multi_hot_share", "script_hot_share",
-             "put_16procs_ratio", "get_32procs_ratio", "get_32procs_echo_share")
+             "put_16procs_ratio", "get_32procs_ratio", "get_32procs_echo_share", "go_put_ratio")
 # The loads whose rates are compared, with their labels in the picture.
 RATES = {
     "put256": "puts, 256 callers",
     "unary256": "puts, 256 callers, unary gRPC",
+    "go_put": "puts, 256 goroutines",
     "put_16callers": "puts, 16 callers",
     "put_json": "puts of 1 KiB of JSON, 256 callers",
     "put_16k": "puts of 16 KiB, 64 callers",
