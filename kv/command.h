@@ -36,6 +36,8 @@ struct SessionToken {
   // Marks a cluster-wide session, which each shard registers at its first write there.
   static constexpr uint32_t kAllShards = 1U << (kEpochShift - 1);
   bool is_cluster_wide() const { return (position & kAllShards) != 0; }
+  // A cluster-wide token has a hash of its user in place of the epoch; 0 without a login.
+  uint8_t user_hash() const { return epoch(); }
 
   friend auto operator<=>(const SessionToken&, const SessionToken&) = default;
   template <typename H>

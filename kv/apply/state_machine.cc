@@ -9,6 +9,7 @@
 
 #include "base/bytes.h"
 #include "base/check.h"
+#include "base/crc32c.h"
 #include "base/limit.h"
 #include "base/status_macros.h"
 #include "kv/apply/data_operations.h"
@@ -396,14 +397,14 @@ absl::StatusOr<CommandResult> KvStateMachine::ApplyToShard(const Operation& oper
 }
 
 CommandResult KvStateMachine::Run(const OpenSession& open, const Context& context) {
-  const uint32_t epoch = uint32_t{applied_.restore.epoch} << SessionToken::kEpochShift;
-  SessionToken token{.shard = applied_.descriptor.shard,
-                     .index = applied_.index,
-                     .position = epoch | context.position};
+  const std::string_view user = context.scope.user;
+  SessionToken token{applied_.descriptor.shard, applied_.index, context.position};
   if (open.all_shards) {
-    token.position |= SessionToken::kAllShards;
+    const uint32_t user_hash = user.empty() ? 0 : 1 + Crc32c(user) % UINT8_MAX;
+    token.position |= user_hash << SessionToken::kEpochShift | SessionToken::kAllShards;
   } else {
-    sessions_.Open(token, context.position, context.scope.rows, context.scope.user);
+    token.position |= uint32_t{applied_.restore.epoch} << SessionToken::kEpochShift;
+    sessions_.Open(token, context.position, context.scope.rows, user);
   }
   return {.session_token = EncodeSessionToken(token)};
 }

@@ -116,7 +116,7 @@ absl::StatusOr<CommandResult> TxnSteps::Run(const DecideTxn& decide, const Comma
     const SessionAnswer own{found->session_token, found->sequence, 0, decide.answer};
     const std::span<const SessionAnswer> answers =
         own.session_token.empty() ? std::span(decide.shared_answers) : std::span(&own, 1);
-    FLOTILLA_ASSIGN_OR_RETURN(result.is_answer_accepted, StoreAnswers(answers, scope));
+    FLOTILLA_ASSIGN_OR_RETURN(result.is_answer_accepted, StoreAnswers(answers, found->user, scope));
   }
   if (!result.is_answer_accepted || decide.prepares.empty()) {
     FLOTILLA_RETURN_IF_ERROR(Settle(decide.id, LogPosition(), scope));
@@ -133,7 +133,7 @@ absl::StatusOr<CommandResult> TxnSteps::Run(const DecideTxn& decide, const Comma
 }
 
 absl::StatusOr<bool> TxnSteps::StoreAnswers(std::span<const SessionAnswer> answers,
-                                            const CommandScope& scope) {
+                                            std::string_view user, const CommandScope& scope) {
   struct Call {
     WriteIdentity identity;
     CommandResult result;
@@ -151,6 +151,13 @@ absl::StatusOr<bool> TxnSteps::StoreAnswers(std::span<const SessionAnswer> answe
   }
   // A call and its retry may both be pending, and only one of them may take effect.
   if (calls.size() < answers.size()) return false;
+  // A shared commit may be a session's first write here. Registering it may evict another, so the
+  // pointers are taken afterwards.
+  for (const auto& [place, call] : calls) {
+    const SessionToken& token = *call.identity.session;
+    if (sessions_.IsNew(token)) sessions_.Open(token, position_, scope.rows, user);
+    sessions_.Use(token, position_, /*acknowledged_below=*/0, scope.rows);
+  }
   for (auto& [place, call] : calls) {
     call.session = sessions_.Use(*call.identity.session, position_,
                                  call.identity.acknowledged_below, scope.rows);

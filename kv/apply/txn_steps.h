@@ -81,7 +81,7 @@ class TxnSteps {
   // Unlocks the transaction's part, and applies its intents if they come from `prepare`.
   absl::Status Settle(const TxnId& id, const LogPosition& prepare, const CommandScope& scope);
   // Stores all or none. Returns whether their sessions have accepted them.
-  absl::StatusOr<bool> StoreAnswers(std::span<const SessionAnswer> answers,
+  absl::StatusOr<bool> StoreAnswers(std::span<const SessionAnswer> answers, std::string_view user,
                                     const CommandScope& scope);
   LogPosition Here() const { return {applied_.descriptor.shard, applied_.index.value()}; }
 

@@ -259,9 +259,10 @@ absl::StatusOr<SessionRow> DecodeSessionRow(std::string_view bytes) {
   return row;
 }
 
-std::string WatermarkRowKey(ShardId issuer) {
+std::string WatermarkRowKey(const WatermarkId& id) {
   std::string out(1, kWatermarkPrefix);
-  PutOrdered64(out, issuer.value());
+  PutOrdered64(out, id.issuer.value());
+  PutFixed8(out, id.user_hash);
   return out;
 }
 
@@ -280,7 +281,7 @@ absl::StatusOr<Watermark> DecodeWatermarkRow(std::string_view row_key, std::stri
   Decoder value(bytes);
   if (key.Fixed8() != kWatermarkPrefix) key.Fail();
   FLOTILLA_RETURN_IF_ERROR(ReadFormat(value, Format::kWatermarkRow, kName));
-  const Watermark watermark{ShardId(key.Ordered64()), LogIndex(value.Varint())};
+  const Watermark watermark{{ShardId(key.Ordered64()), key.Fixed8()}, LogIndex(value.Varint())};
   FLOTILLA_RETURN_IF_ERROR(key.Finish(kName));
   FLOTILLA_RETURN_IF_ERROR(value.Finish(kName));
   return watermark;

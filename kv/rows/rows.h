@@ -6,7 +6,7 @@
 //   0x01 'p'                                  where the search for leftovers goes on
 //   0x01 's'                                  ShardRow: what rarely changes
 //   0x02 shard index position entry           SessionRow: what one entry did in one session
-//   0x03 shard                                Watermark: the newest forgotten cluster-wide session
+//   0x03 shard user-hash                      Watermark: the newest forgotten cluster-wide session
 //   0x10 keyspace key                         DataRow
 //   0x12 number slot ['k']                    a lease, and the list of its keys (leases.h)
 //   0x13 revision                             a change to a watched key (history_rows.h)
@@ -143,12 +143,18 @@ std::string EncodeSessionRow(const SessionRow& row);
 // `answers` is a view into the decoded bytes.
 absl::StatusOr<SessionRow> DecodeSessionRow(std::string_view bytes);
 
-// The newest of the cluster-wide sessions from one issuing shard that this shard has forgotten.
-struct Watermark {
+// The cluster-wide sessions that a watermark covers: those that one shard has issued.
+struct WatermarkId {
   ShardId issuer;
-  LogIndex index;
+  uint8_t user_hash = 0;  // 0: to any user
+
+  friend auto operator<=>(const WatermarkId&, const WatermarkId&) = default;
 };
-std::string WatermarkRowKey(ShardId issuer);
+struct Watermark {
+  WatermarkId id;
+  LogIndex index;  // of the newest among them that this shard has forgotten
+};
+std::string WatermarkRowKey(const WatermarkId& id);
 std::string WatermarkRowsEnd();
 std::string EncodeWatermarkRow(LogIndex index);
 absl::StatusOr<Watermark> DecodeWatermarkRow(std::string_view row_key, std::string_view bytes);

@@ -95,8 +95,11 @@ void Sessions::Open(const SessionToken& token, uint32_t position, PendingRows& r
 
 bool Sessions::IsNew(const SessionToken& token) const {
   if (!token.is_cluster_wide() || by_token_.contains(token)) return false;
-  const auto watermark = watermarks_.find(token.shard);
-  return watermark == watermarks_.end() || token.index > watermark->second;
+  const auto is_above = [&](uint8_t user_hash) {
+    const auto watermark = watermarks_.find({token.shard, user_hash});
+    return watermark == watermarks_.end() || token.index > watermark->second;
+  };
+  return is_above(0) && is_above(token.user_hash());
 }
 
 absl::Status Sessions::Adopt(const SessionToken& token, uint32_t position,
@@ -184,9 +187,11 @@ size_t Sessions::Forget(ByUse::iterator session, PendingRows& rows) {
     if (row.unwritten.empty()) rows.Delete(SessionRowKey(session->token_, row.entry));
   }
   const SessionToken& token = session->token_;
-  if (token.is_cluster_wide() && token.index > watermarks_[token.shard]) {
-    watermarks_[token.shard] = token.index;
-    rows.Put(WatermarkRowKey(token.shard), EncodeWatermarkRow(token.index));
+  // An evicted session may be young, and must not invalidate the tokens of other users.
+  const WatermarkId id{token.shard, Expired(*session) ? uint8_t{0} : token.user_hash()};
+  if (token.is_cluster_wide() && token.index > watermarks_[id]) {
+    watermarks_[id] = token.index;
+    rows.Put(WatermarkRowKey(id), EncodeWatermarkRow(token.index));
   }
   usage_.Remove(session->user_, {1, session->bytes_});
   by_token_.erase(session->token_);
@@ -263,7 +268,7 @@ absl::Status Sessions::Load(const storage::StateReader& state) {
   for (; rows->Valid() && rows->key() < WatermarkRowsEnd(); rows->Next()) {
     FLOTILLA_ASSIGN_OR_RETURN(const Watermark watermark,
                               DecodeWatermarkRow(rows->key(), rows->value()));
-    watermarks_[watermark.issuer] = watermark.index;
+    watermarks_[watermark.id] = watermark.index;
   }
   FLOTILLA_RETURN_IF_ERROR(rows->status());
   FinishLoad();

@@ -13,6 +13,7 @@
 #include <cstdint>
 #include <deque>
 #include <list>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -138,8 +139,7 @@ class Sessions {
   const SessionLimits& limits_;  // owned by the replica's AppliedState
   ByUse by_use_;
   absl::flat_hash_map<SessionToken, ByUse::iterator> by_token_;
-  // For each issuing shard, the index of the newest cluster-wide session that was forgotten here.
-  absl::flat_hash_map<ShardId, LogIndex> watermarks_;
+  std::map<WatermarkId, LogIndex> watermarks_;
   UsageByUser usage_;  // the sessions, and the bytes of their rows
 
   LogIndex entry_;

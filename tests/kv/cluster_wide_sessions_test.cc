@@ -21,9 +21,9 @@ class ClusterWideSessions : public testing::Test {
     shard.UseVersion4();
     return shard;
   }
-  static SessionToken IssueAt(TestShard& issuer) {
-    return DecodeSessionToken(issuer.Do(OpenSession{.key = "", .all_shards = true}).session_token)
-        .value();
+  static SessionToken IssueAt(TestShard& issuer, const std::string& user = "") {
+    const Command open{.operation = OpenSession{.key = "", .all_shards = true}, .user = user};
+    return DecodeSessionToken(issuer.Apply({open}).front().session_token).value();
   }
   static CommandResult Write(TestShard& shard, const SessionToken& token) {
     return shard.Do(Increment{tests::Upper(), 1}, InSession(token, 1));
@@ -88,10 +88,20 @@ TEST_F(ClusterWideSessions, AreChargedToTheirUser) {
         EncodeCommand({.identity = InSession(token, 1), .operation = Put{"k", ""}});
     return shard_.Apply({DecodeCommand(WithUser(put, user, 4).value_or(put)).value()}).front();
   };
-  const SessionToken token = IssueAt(issuer_);
-  write_as("ada", token);
-  for (int i = 0; i < 10; ++i) write_as("bob", IssueAt(issuer_));
-  EXPECT_TRUE(write_as("ada", token).replayed);
+  const SessionToken used = IssueAt(issuer_, "ada");
+  const SessionToken unused = IssueAt(issuer_, "ada");
+  const SessionToken evicted = IssueAt(issuer_, "bob");
+  write_as("ada", used);
+  write_as("bob", evicted);
+  for (int i = 0; i < 10; ++i) write_as("bob", IssueAt(issuer_, "bob"));
+  shard_.Restart();
+  EXPECT_TRUE(write_as("ada", used).replayed);
+  EXPECT_EQ(write_as("ada", unused).code, ResultCode::kOk);
+  // A retry has no user once access control is turned off.
+  for (const char* user : {"bob", ""})
+    EXPECT_EQ(write_as(user, evicted).code, ResultCode::kSessionUnknown);
+  ExpireAll();
+  EXPECT_EQ(write_as("ada", unused).code, ResultCode::kSessionUnknown);
 }
 
 TEST_F(ClusterWideSessions, NeedVersion4) {
@@ -109,8 +119,8 @@ TEST_F(ClusterWideSessions, NeedVersion4) {
 
 TEST_F(ClusterWideSessions, HaveTheFormatsOfTheGoldenFile) {
   const std::string formats = EncodeCommand({.operation = OpenSession{"k", true}}) +
-                              EncodeSessionToken(IssueAt(issuer_)) + WatermarkRowKey(ShardId(1)) +
-                              EncodeWatermarkRow(LogIndex(5));
+                              EncodeSessionToken(IssueAt(issuer_)) +
+                              WatermarkRowKey({ShardId(1), 9}) + EncodeWatermarkRow(LogIndex(5));
   EXPECT_EQ(tests::ToHex(formats),
             tests::ToHex(tests::ReadGoldenFile("transactions/kv_cluster_wide_session.hex")));
 }

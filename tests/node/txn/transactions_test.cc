@@ -389,6 +389,26 @@ TEST_F(NodeTransactions, TransactionsLearnToWaitForASlowShard) {
   Stop();
 }
 
+TEST_F(NodeTransactions, NewClusterWideSessionsShareACommit) {
+  const std::vector<std::string> keys = {KeyIn(0), KeyIn(1)};
+  std::vector<kv::Command> calls(20, {.operation = IncrementAll(keys)});
+  for (kv::Command& call : calls) {
+    const WriteReply opened = rig_.Write(1, {.operation = kv::OpenSession{"", true}});
+    call.identity = {kv::DecodeSessionToken(opened.result.session_token).value(), 1};
+  }
+  const LogIndex before = rig_.Read(1, {.operation = kv::Get{keys[1]}}).result.applied;
+  for (const kv::Command& call : calls) {
+    ++running_;
+    rig_.node(1)->Write({.context = {.deadline = Now() + std::chrono::seconds(5)},
+                         .command = MakeBytes(kv::EncodeCommand(call))},
+                        [&](const WriteReply&) { --running_; });
+  }
+  Stop();
+  EXPECT_LE(rig_.Read(1, {.operation = kv::Get{keys[1]}}).result.applied, before + 6);
+  for (const kv::Command& call : calls) EXPECT_TRUE(rig_.Write(2, call).result.replayed);
+  EXPECT_EQ(rig_.Get(1, keys[1]), "20");
+}
+
 TEST_F(NodeTransactions, TheValuesOfAReadStayOutOfTheLog) {
   const std::string large(100'000, 'x');
   ASSERT_TRUE(rig_.Put(1, KeyIn(3), large).error.ok());
