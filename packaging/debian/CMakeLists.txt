@@ -23,6 +23,10 @@ install(FILES ../completion.bash DESTINATION share/bash-completion/completions R
   ${tool})
 install(FILES ${CMAKE_CURRENT_BINARY_DIR}/flotilla.1.gz DESTINATION share/man/man1 ${tool})
 install(DIRECTORY ${PROJECT_SOURCE_DIR}/docs DESTINATION share/doc/flotilla ${tool})
+install(FILES ${PROJECT_SOURCE_DIR}/README.md ${PROJECT_SOURCE_DIR}/CHANGELOG.md
+  ${PROJECT_SOURCE_DIR}/SECURITY.md DESTINATION share/doc/flotilla ${tool})
+install(DIRECTORY ${PROJECT_SOURCE_DIR}/proto/flotilla/v1 DESTINATION share/flotilla/proto/flotilla
+  ${tool})
 
 # Both programs contain LevelDB, whose license must accompany them.
 install(FILES ../leveldb.copyright DESTINATION share/doc/flotilla-server RENAME copyright.leveldb
