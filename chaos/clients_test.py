@@ -5,7 +5,7 @@ It tests the libraries of the last commit, and takes MINUTES, SEED, RATE, NODES 
 
   verdict         of all checkers; "void" unless a partition, a kill and a split took hold
   ok              the libraries' successful calls
-  lost, repeated  increments, transfers and elements of sets
+  lost, repeated  increments, transfers and elements of sets and lists
 """
 
 from __future__ import annotations
@@ -31,17 +31,21 @@ from chaos.clients.library import Library
 from chaos.clusters import processes
 from chaos.clusters.cluster import Cluster
 from chaos.faults import KINDS
+from chaos.faults.partitions import Responses
 from chaos.options import Options
 from chaos.schedule import Schedule
 
 WORKLOADS = ("register,recreate,monotonic,exactly-once,set,append,scan,watch,lock,txn-append,"
              "txn-bank,phantom")
-# These come first. Cutting off the clients and killing all nodes leave writes without a response.
+# Every run has these, before it draws from FAULTS.
 FIRST_FAULTS = ("partition: leader", "kill: leader", "split", "partition: clients", "kill: all")
 DEFAULTS = {"MINUTES": "2", "NODES": "3", "FAULTS": ",".join(
     (*FIRST_FAULTS, "kill", "pause", "partition: one node", "partition: one way"))}
 FAULT_SECONDS = 3.0
 CALLERS_PER_LANGUAGE = 2
+# How the checkers word these findings. The verdict does not depend on them.
+LOST = "lost|acknowledged and is missing"
+REPEATED = r"repeated|is in the list \d+ times"
 
 
 class CountingLibrary(Library):
@@ -79,9 +83,9 @@ class LibrariesRun(run.Run):
                 for library in CALLERS_PER_LANGUAGE * list(self.libraries.values())]
 
 
-def count(findings: list[dict[str, Any]], word: str) -> int:
-    """A finding is about one write, unless it has a number before the word."""
-    matches = (re.search(rf"(?:(\d+) )?\b{word}\b", finding["reason"]) for finding in findings)
+def count(findings: list[dict[str, Any]], phrase: str) -> int:
+    """A finding is about one write, unless it has a number before the phrase."""
+    matches = (re.search(rf"(?:(\d+) )?\b(?:{phrase})\b", each["reason"]) for each in findings)
     return sum(int(match[1] or 1) for match in matches if match)
 
 
@@ -90,6 +94,8 @@ def check(options: Options, commands: Mapping[str, list[object]]) -> int:
         until = time.monotonic() + options.seconds
         for name in FIRST_FAULTS:
             schedule.episode([KINDS[name]], FAULT_SECONDS)
+            # The other faults rarely strike between a write's commit and its response.
+            schedule.episode([Responses], 0)
         schedule.run(until, at_once=2)
 
     run.prepare(options)
@@ -99,7 +105,7 @@ def check(options: Options, commands: Mapping[str, list[object]]) -> int:
     libraries_run = LibrariesRun(options, folder, commands)
     with run.cluster_of(options) as cluster:
         summary = run.write_down(folder, libraries_run.carry_out(cluster, faults))
-    observed = {kind.partition(":")[0] for kind in summary["faults"]}
+    observed = {kind.partition(":")[0] for kind in summary["faults"] if kind != Responses.kind}
     problems = [f"no {kind} took hold" for kind in {"partition", "kill", "split"} - observed]
     for language, library in libraries_run.libraries.items():
         replies = collections.Counter(each for of_f in library.replies.values() for each in of_f)
@@ -110,7 +116,7 @@ def check(options: Options, commands: Mapping[str, list[object]]) -> int:
         run.say(text)
     verdict = judge.worst([summary["verdict"], "void" if problems else "valid"])
     print(json.dumps({"languages": sorted(commands), "verdict": verdict, "ok": summary["ok"],
-                      "lost": count(findings, "lost"), "repeated": count(findings, "repeated")},
+                      "lost": count(findings, LOST), "repeated": count(findings, REPEATED)},
                      separators=(",", ":")))
     return 0 if verdict == "valid" else 1
 

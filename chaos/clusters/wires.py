@@ -18,12 +18,13 @@ _PROBE_SECONDS = 0.3
 
 @dataclasses.dataclass
 class _Harm:
-    """What one fault does to what one node hears."""
+    """What one fault does to what one node hears or sends."""
 
     # Nodes go by number, because a container may come back with another address.
     deaf_to: set[int] = dataclasses.field(default_factory=set)
     deaf_to_addresses: set[str] = dataclasses.field(default_factory=set)
     lost_percent: int = 0
+    mute_to_address: str = ""
 
 
 def _script(harms: list[_Harm], address: Callable[[int], str]) -> str:
@@ -33,6 +34,9 @@ def _script(harms: list[_Harm], address: Callable[[int], str]) -> str:
     drops += [f"iif != lo numgen random mod 100 < {harm.lost_percent} counter drop"
               for harm in harms if harm.lost_percent]
     chain = "".join(f"    {drop}\n" for drop in drops)
+    if mute_to := {harm.mute_to_address for harm in harms} - {""}:
+        chain += ("  }\n  chain postrouting {\n    type filter hook postrouting priority 0;\n"
+                  f"    ip daddr {{ {', '.join(sorted(mute_to))} }} drop\n")
     # The first line makes the second one succeed whether there was a table or not.
     return (f"{_TABLE}\ndelete {_TABLE}\n{_TABLE} {{\n  chain input {{\n"
             f"    type filter hook input priority -300;\n{chain}  }}\n}}\n")
@@ -59,6 +63,11 @@ class Wires:
     def cut_addresses(self, fault: object, sources: set[str], target: int) -> None:
         self._harm(fault, target).deaf_to_addresses |= sources
         self.apply(target)
+
+    def mute(self, fault: object, source: int, address: str) -> None:
+        """Drops what the node sends to the address."""
+        self._harm(fault, source).mute_to_address = address
+        self.apply(source)
 
     def lose(self, fault: object, percent: int, target: int) -> None:
         """So many of the packets that come in."""

@@ -158,6 +158,23 @@ class Clients(Partition):
         return self.cluster.is_ready(target)
 
 
+class Responses(Clients):
+    """All nodes get the callers' requests, but no response arrives. Only clients-test uses it."""
+
+    kind = "partition: responses"
+
+    def choose(self) -> tuple[set[tuple[int, int]], Any]:
+        return {(0, node) for node in self.scene.numbers}, self.cluster.names(self.scene.numbers)
+
+    def holds(self) -> bool:
+        # Each probe lasts until its timeout, and the callers should still be retrying afterwards.
+        return not self._reaches(*min(self._pairs))
+
+    def _cut(self) -> None:
+        for _, node in self._pairs:
+            self.cluster.wires.mute(self, node, self.cluster.callers_address)
+
+
 class Flapping(One):
     """A node that is cut off and connected again every second."""
 
