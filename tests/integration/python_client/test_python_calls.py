@@ -3,6 +3,7 @@
 import asyncio
 import concurrent.futures
 import contextlib
+import contextvars
 import datetime
 import pickle
 import random
@@ -12,10 +13,12 @@ from collections.abc import Callable, Iterable
 import pytest
 
 import flotilla
-from chaos.clusters.grpc_cluster import GrpcCluster
+from chaos.clusters.grpc_cluster import ONE_SHARD, GrpcCluster
 from chaos.clusters.node import Node
 from chaos.clusters.processes import wait_until
+from chaos.clusters.python_api import api
 from flotilla import AsyncClient, Client, Condition, Entry, Op, Outcome, Tx
+from python_client.proxy import Proxy
 
 
 def rows(entries: Iterable[Entry]) -> list[tuple[bytes, bytes]]:
@@ -75,7 +78,8 @@ def test_a_snapshot_is_of_one_moment_and_ends_with_its_iterator(
     scan = client.scan(snapshot=True, page_size=1)
     next(scan)
     client.put("b", "new")
-    assert next(scan).value == b"old" and gauge(shared_cluster, "snapshot_read_views")
+    assert next(scan).value == b"old"
+    wait_until(lambda: gauge(shared_cluster, "snapshot_read_views"), "the metrics show views")
     del scan
     wait_until(lambda: not gauge(shared_cluster, "snapshot_read_views"), "the views close", 20)
 
@@ -196,7 +200,7 @@ def test_watch(client: Client, shared_cluster: GrpcCluster) -> None:
         with pytest.raises(TimeoutError):
             while not watch.next(0.01).events:
                 pass
-        assert gauge(shared_cluster, "watches") == 1
+        wait_until(lambda: gauge(shared_cluster, "watches") == 1, "the metrics show the watch")
     assert list(watch) == []
     client.delete("w/a")
     with client.watch(prefix="w/", cursor=listing[-1].cursor) as watch:
@@ -275,3 +279,28 @@ def test_asyncio(client: Client, shared_node: Node) -> None:
     asyncio.run(main())
     with pytest.raises(RuntimeError, match="event loop"):
         asyncio.run(aio.get("n"))
+
+
+def test_a_call_carries_the_trace_of_its_caller(proxy: Proxy) -> None:
+    trace = contextvars.ContextVar[str | None]("trace", default=None)
+    with Client(proxy.address, timeout=30, traceparent=trace.get) as traced:
+        traced.get("k")
+        trace.set(f"00-{'1' * 32}-{'2' * 16}-01")
+        traced.get("k")
+    assert {header.traceparent for header in proxy.headers("get")} == {"", trace.get()}
+
+
+def test_a_client_moves_to_its_zone(make_cluster: Callable[..., GrpcCluster]) -> None:
+    def is_served_nearby() -> bool:
+        with client.watch("k"):
+            return "\nflotilla_watches 1" in near.get_page("/metrics")[1]
+
+    cluster = make_cluster(flags=ONE_SHARD)
+    far, _, near = cluster.nodes
+    near.flags.append("--zone=near")
+    cluster.start()
+    request = api.cluster.GetShardMapRequest()
+    wait_until(lambda: any(node.zone for node in far.admin.GetShardMap(request).nodes),
+               "the zone is known")
+    with Client(far.client, timeout=30, zone="near") as client:
+        wait_until(is_served_nearby, "the client moves", 20)

@@ -2,6 +2,7 @@
 
 import asyncio
 import concurrent.futures
+import contextlib
 import signal
 import threading
 from collections.abc import Callable, Iterator
@@ -53,6 +54,19 @@ def test_a_write_is_unknown_only_if_it_was_sent(proxy: Proxy, proxied: Client) -
             assert failure_of(call, "k") == (unavailable, Outcome.NOT_APPLIED)
 
 
+def test_a_client_with_short_timeouts_leaves_a_silent_connection(
+        proxy: Proxy, proxied: Client) -> None:
+    def is_served() -> bool:
+        with contextlib.suppress(flotilla.Unavailable):
+            return proxied.get("k", timeout=0.2) is None
+        return False
+
+    # Only a new connection counts its operations from 1 again.
+    proxy.is_delivered = lambda operation: operation.id <= 2
+    assert not is_served()
+    wait_until(is_served, "the client reconnects", 20)
+
+
 def test_an_ended_session_is_replaced_only_if_nothing_was_applied(
         proxy: Proxy, proxied: Client, make_cluster: Callable[..., GrpcCluster]) -> None:
     stranger = make_cluster(1, ONE_SHARD).start().nodes[0]
@@ -83,6 +97,7 @@ def test_an_old_session_takes_no_new_writes(proxy: Proxy, proxied: Client,
 def test_a_stuck_write_holds_up_no_others(proxy: Proxy, client: Client) -> None:
     async def main() -> None:
         async with AsyncClient(proxy.address, timeout=30) as aio:
+            await aio.delete("opens the session that all of them use")
             stuck = asyncio.create_task(aio.append("stuck", "x", timeout=120))
             await asyncio.gather(*(aio.increment("n") for _ in range(4500)))
             proxy.is_delivered = lambda _: True
@@ -123,8 +138,8 @@ def test_a_holder_that_is_cut_off_knows_before_its_successor(
     with pytest.raises(flotilla.LeaseLost, match="in time"), proxied.lock("l", ttl=2) as first:
         proxy.is_delivered = lambda _: False
         with client.lock("l"):
+            proxy.is_delivered = lambda _: True
             assert first.lost
-        proxy.is_delivered = lambda _: True
         assert not proxied.txn([first.fence], [Op.put("k", "late")])
 
 
