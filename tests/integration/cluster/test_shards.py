@@ -11,6 +11,7 @@ from chaos.clusters.grpc_cluster import NO_BALANCER, ONE_SHARD, retry
 from chaos.clusters.processes import wait_until
 from chaos.clusters.python_api import api, error_of
 from elections import between_elections
+from flotilla import Client
 
 
 class Operator:
@@ -56,27 +57,11 @@ def key_of(number):
     return f"key{number}".encode()
 
 
-def ask_owner(nodes, call, request):
-    """Asks one node after the other, and again: right at a split all may point to the parent."""
-    answers = []
-
-    def ask(node):
-        try:
-            answers.append(getattr(node.kv, call)(request, timeout=5))
-        except grpc.RpcError as error:
-            if error.code() != grpc.StatusCode.FAILED_PRECONDITION:
-                raise
-        return bool(answers)
-
-    wait_until(lambda: any(ask(node) for node in nodes), f"somebody owns the key of {request}")
-    return answers[0]
-
-
 class Writer:
     """Puts numbered keys without pause; a context manager."""
 
     def __init__(self, nodes):
-        self.nodes = list(nodes)
+        self.client = Client([node.client for node in nodes], timeout=20)
         self.written = 0
         self._stopped = threading.Event()
         self._thread = threading.Thread(target=self._write)
@@ -98,14 +83,10 @@ class Writer:
     def _write(self):
         try:
             while not self._stopped.is_set():
-                retry(self._put_once)
+                self.client.put(key_of(self.written), str(self.written))
                 self.written += 1
         except Exception as error:  # pylint: disable=broad-except
             self._failure = error
-
-    def _put_once(self):
-        request = api.kv.PutRequest(key=key_of(self.written), value=str(self.written).encode())
-        ask_owner(self.nodes, "Put", request)
 
 
 @pytest.fixture
@@ -158,10 +139,9 @@ def test_a_shard_is_split_and_moved_and_nothing_is_lost(program, cluster, newcom
     assert (shards[1]["first_slot"], shards[child]["last_slot"]) == (0, 16383)
 
     assert writer.written
-    for number in range(writer.written):
-        request = api.kv.GetRequest(key=key_of(number))
-        row = retry(lambda: ask_owner(cluster.nodes, "Get", request)).row  # pylint: disable=W0640
-        assert row.value == str(number).encode(), row
+    with writer.client as client:
+        for number in range(writer.written):
+            assert client.get(key_of(number)).value == str(number).encode()
 
 
 def test_replicas_come_and_go(program, cluster, newcomer):

@@ -20,6 +20,7 @@ from chaos.clusters.grpc_cluster import ONE_SHARD, GrpcCluster, open_session, re
 from chaos.clusters.live_files import file_sizes
 from chaos.clusters.processes import wait_until
 from chaos.clusters.python_api import api
+from flotilla import Client, Op
 from resp import Wire, add_redis_ports
 from shell import Shell
 
@@ -38,6 +39,9 @@ class Site(Shell):
         super().__init__(program, cluster.nodes[0], folder)
         self.environment["TMPDIR"] = str(folder)
         self.environment["FLOTILLA_ENDPOINTS"] = ",".join(node.client for node in cluster.nodes)
+
+    def connect(self) -> Client:
+        return Client(self.environment["FLOTILLA_ENDPOINTS"], timeout=20)
 
     def backup(self, words: str) -> Any:
         return json.loads(self.run(f"flotilla backup {words} --json").stdout)
@@ -140,10 +144,10 @@ def test_every_chosen_time_is_one_moment_of_all_shards(
     stop = threading.Event()
 
     def write() -> None:
-        while not stop.is_set():
-            request = api.kv.PutRequest(key=b"%d" % written[0], value=b"v")
-            retry(lambda: old.kv.Put(request, timeout=5))
-            written[0] += 1
+        with old.connect() as client:
+            while not stop.is_set():
+                client.put(b"%d" % written[0], b"v")
+                written[0] += 1
 
     def moment() -> tuple[int, str, int]:
         goal = written[0] + 50
@@ -179,11 +183,10 @@ def test_a_backup_under_transfers_has_each_of_them_whole(site: MakeSite) -> None
 
     def transfer(teller: int) -> None:
         amounts = {b"from/%d" % teller: -2, b"to/%d" % teller: 1, b"fee/%d" % teller: 1}
-        request = api.kv.BatchRequest(operations=[
-            {"increment": {"key": key, "delta": delta}} for key, delta in amounts.items()])
-        while not stop.is_set():
-            retry(lambda: old.kv.Batch(request, timeout=5))
-            acknowledged[teller] += 1
+        with old.connect() as client:
+            while not stop.is_set():
+                client.batch(Op.increment(key, delta) for key, delta in amounts.items())
+                acknowledged[teller] += 1
 
     tellers = [threading.Thread(target=transfer, args=(teller,)) for teller in range(4)]
     for thread in tellers:

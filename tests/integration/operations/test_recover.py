@@ -20,6 +20,7 @@ from chaos.clusters.grpc_cluster import NO_BALANCER, ONE_SHARD, GrpcCluster, ret
 from chaos.clusters.node import Node
 from chaos.clusters.processes import wait_until
 from chaos.clusters.python_api import api
+from flotilla import Client
 from shell import Shell
 
 # Every shard grows back by two snapshots, which a test must wait for.
@@ -101,8 +102,8 @@ def contents(folder: pathlib.Path) -> dict[pathlib.Path, bytes]:
 
 
 def put(node: Node, key: str) -> int:
-    request = api.kv.PutRequest(key=key.encode(), value=key.encode())
-    return retry(lambda: node.kv.Put(request, timeout=5)).version
+    with Client(node.client, timeout=20) as client:
+        return client.put(key, key)
 
 
 def await_catching_up(node: Node, other: Node) -> None:
