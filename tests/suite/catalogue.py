@@ -14,6 +14,7 @@ RELEASE = ROOT / "build" / "release"
 INTEGRATION = ROOT / "tests" / "integration"
 # It compiles the client a second time, so it belongs to test-all.
 FETCH_CONTENT = INTEGRATION / "clients" / "test_dependency.py"
+GO_CLIENT = INTEGRATION / "go_client_test.py"
 INTEGRATION_SECONDS_MAX = 300
 # These only end a hang. They allow for a slow machine, and for the simulator's idle priority.
 TESTS_SECONDS_MAX = {Lane.FOREGROUND: 600, Lane.BACKGROUND: 1800}
@@ -86,7 +87,7 @@ def integration(file: pathlib.Path, built: Job) -> Job:
 
 def python_tests(built: Job) -> Iterator[Job]:
     folders = {file.relative_to(ROOT).parts[1] for file in (ROOT / "tests").rglob("*_test.py")}
-    for folder in sorted(folders):
+    for folder in sorted(folders - {INTEGRATION.name}):
         yield Job("python", f"tests/{folder}/**/*_test.py",
                   [*PYTEST, "-o", "python_files=*_test.py", f"tests/{folder}"], Result.JUNIT,
                   needs=[built], seconds_max=TESTS_SECONDS_MAX[Lane.FOREGROUND])
@@ -109,6 +110,8 @@ class Catalogue:
                     needs=[self.everything], seconds_max=DRILL_SECONDS_MAX, may_skip=True,
                     environment={"MINUTES": "0.7", "SEED": "1", "REPORTS": str(self.scratch),
                                  "FAULTS": "kill: leader,partition: leader,pause,transfer"})
+        go_check = Job("style", "scripts/go-client check", ["scripts/go-client", "check"],
+                       Result.ONE_TEST, seconds_max=DRILL_SECONDS_MAX, may_skip=True)
         # A larger file tends to take longer, and should not be the last to start. A job has its
         # lane to itself only if it starts before the others.
         files = sorted(INTEGRATION.rglob("test_*.py"),
@@ -118,7 +121,11 @@ class Catalogue:
             Job("style", "tests/tidy", [*PYTHON, "tests/tidy/run_tidy.py"], Result.LAST_LINE),
             Job("style", "flake8", ["flake8"], Result.ONE_TEST),
             Job("style", "mypy", ["mypy"], Result.ONE_TEST),
+            go_check,
             *(integration(file, self.programs) for file in files if file != FETCH_CONTENT),
+            # The check fills Go's build cache.
+            dataclasses.replace(integration(GO_CLIENT, self.programs),
+                                needs=[self.programs, go_check]),
             Job("docs", "make docs-test", ["scripts/run", "docs-test"], Result.ONE_TEST,
                 needs=[self.everything], seconds_max=INTEGRATION_SECONDS_MAX, may_skip=True),
             chaos, *python_tests(self.everything),
