@@ -132,6 +132,7 @@ func keysOf(entries iter.Seq2[Entry, error]) (keys []string) {
 // A network lies between one client and the nodes.
 type network struct {
 	losesResponses atomic.Bool
+	breaksAfter    atomic.Int64 // if positive, a connection breaks after so many more bytes
 	conns          sync.Map
 }
 
@@ -169,7 +170,11 @@ type lossyConn struct {
 
 func (c lossyConn) Read(buffer []byte) (int, error) {
 	for {
-		if n, err := c.Conn.Read(buffer); err != nil || !c.network.losesResponses.Load() {
+		n, err := c.Conn.Read(buffer)
+		if left := c.network.breaksAfter.Add(-int64(n)); left <= 0 && left+int64(n) > 0 {
+			c.Close()
+		}
+		if err != nil || !c.network.losesResponses.Load() {
 			return n, err
 		}
 	}

@@ -42,6 +42,10 @@ func (c *Client) update(change func(*topology)) {
 		}
 	}
 	for address, n := range t.nodes {
+		// The original of a restored cluster may still run, and would keep watches and take writes.
+		if n.link != nil && n.link.cluster.Load() != t.shardMap.GetClusterId() {
+			n.link.fail(unreachable("%s belongs to another cluster", address))
+		}
 		// A node that works is kept, since the map may come from one that is behind.
 		if n.err != nil && !slices.Contains(addresses, address) {
 			n.stop()
@@ -104,6 +108,7 @@ func (c *Client) fetchShardMap(l *link, timeout time.Duration) (failure *Error) 
 	if m.ClusterId == 0 {
 		return unreachable("%s has not found its cluster yet", l.address)
 	}
+	l.cluster.Store(m.ClusterId)
 	if proto.Equal(m, c.topology.Load().shardMap) {
 		return nil
 	}
@@ -117,6 +122,8 @@ func (c *Client) fetchShardMap(l *link, timeout time.Duration) (failure *Error) 
 	})
 	return failure
 }
+
+func (c *Client) clusterID() uint64 { return c.topology.Load().shardMap.GetClusterId() }
 
 func (c *Client) wantShardMap() { signal(c.mapWanted) }
 

@@ -79,6 +79,24 @@ func TestFaultDuringAScanLosesNoKey(t *testing.T) {
 	}
 }
 
+func TestFaultWithinTheEventsOfOneWriteRepeatsNone(t *testing.T) {
+	c, net := connectFaulty(t)
+	keys := fill(c, "{parts}", 8, 900<<10)
+	var appends []Op
+	for _, key := range keys {
+		appends = append(appends, OpAppend(key, []byte("x")))
+	}
+	next := pull(t, c.Watch(within(t, 30*time.Second), Prefix("{parts}"), WatchOptions{}))
+	must(next())
+	net.breaksAfter.Store(6 << 20) // within the second response
+	must(c.Batch(ctx, appends...))
+	var seen []string
+	for _, event := range nextEvents(next).Events {
+		seen = append(seen, event.Key)
+	}
+	equal(t, seen, keys)
+}
+
 func TestFaultOfUnreachableLeadersIsBridged(t *testing.T) {
 	c := connect(t, Config{Dial: func(ctx context.Context, address string) (net.Conn, error) {
 		if address != os.Getenv("FLOTILLA_ENDPOINTS") {
@@ -149,4 +167,32 @@ func TestOldClusterRefusesWritesUntilItIsUpgraded(t *testing.T) {
 	matches(t, errorOf(c.Put(ctx, "k", nil)), ErrUnsupported)
 	operate("cli", "cluster", "upgrade")
 	eventually(t, "writes work", func() bool { return errorOf(c.Put(ctx, "k", nil)) == nil })
+}
+
+func TestRestoredClusterReplacesOneThatStillRuns(t *testing.T) {
+	old, restored := os.Getenv("FLOTILLA_ENDPOINTS"), os.Getenv("EMPTY_CLUSTER")
+	var isRestored atomic.Bool
+	c := connect(t, Config{Endpoints: []string{old, restored},
+		Dial: func(ctx context.Context, address string) (net.Conn, error) {
+			if address == restored && !isRestored.Load() {
+				return nil, errors.New("the node is not reachable yet")
+			}
+			return new(net.Dialer).DialContext(ctx, "tcp", address)
+		}})
+	must(c.Increment(ctx, "n", 1))
+	backup := t.TempDir() + "/backup"
+	operate("cli", "backup", "create", backup)
+	operate("cli", "backup", "restore", backup, "--endpoints", restored)
+	must(c.Increment(ctx, "n", 100))
+	lock := must(c.Lock(ctx, "lock", LockOptions{TTL: time.Hour}))
+	next := pull(t, c.Observe(within(t, 20*time.Second), "n"))
+	equal(t, must(next()).Value, "101")
+
+	isRestored.Store(true)
+	eventually(t, "the client moves", func() bool { return text(c, "n") == "1" })
+	equal(t, must(next()).Value, "1")
+	equal(t, must(c.Increment(ctx, "n", 1)), 2)
+	equal(t, must(next()).Value, "2")
+	eventually(t, "the holder notices", func() bool { return lock.Err() != nil })
+	matches(t, lock.Err(), ErrLeaseNotFound)
 }

@@ -3,6 +3,7 @@
 package flotilla
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -84,6 +85,45 @@ func TestKeysOfARangeSpanPagesAndShards(t *testing.T) {
 	eventually(t, "all snapshots are closed", func() bool { return metric("flotilla_snapshot_read_views") == 0 })
 }
 
+func TestKeysOfAPageEndWithTheContext(t *testing.T) {
+	c := connect(t, Config{})
+	fill(c, "page/", 2, 0)
+	for _, kind := range []ReadOption{KeysOnly(), Snapshot()} {
+		scanning, cancel := context.WithCancel(ctx)
+		next := pull(t, c.Scan(scanning, Prefix("page/"), kind))
+		must(next())
+		cancel()
+		matches(t, errorOf(next()), context.Canceled)
+	}
+}
+
+func TestKeysOfASnapshotAreKeptWhileTheLoopIsBusy(t *testing.T) {
+	defer func(usual time.Duration) { snapshotKeepAlive = usual }(snapshotKeepAlive)
+	snapshotKeepAlive = 50 * time.Millisecond
+	c := connect(t, Config{})
+	keys := fill(c, "busy/", 3, 600<<10)
+	next := pull(t, c.Scan(ctx, Prefix("busy/"), Snapshot()))
+	must(next())
+	must(c.Delete(ctx, keys[2]))
+	const pages = `flotilla_request_seconds_count{op="snapshot_scan`
+	before := metric(pages)
+	eventually(t, "the snapshot is used", func() bool { return metric(pages) > before+1 })
+	equal(t, []string{must(next()).Key, must(next()).Key}, keys[1:])
+}
+
+func TestTxnResultsBehindAStuckWriteBlockNoOthers(t *testing.T) {
+	c := connect(t, Config{})
+	key, r := fill(c, "{large}", 1, 1<<20)[0], c.retrier(ctx)
+	equal(t, c.sessions.join(&r, new(call), key), nil) // like a write to a shard that is down
+	for i := range int64(12) {
+		results, err := c.Batch(within(t, 10*time.Second), OpIncrement("{large}reads", 1), OpGet(key))
+		if err != nil {
+			t.Fatal(err)
+		}
+		equal(t, results[0].Number, i+1)
+	}
+}
+
 func TestTxnReturnsTheResultsOfItsBranch(t *testing.T) {
 	c := connect(t, Config{})
 	sale := Txn{If: []Condition{Exists("stock"), Number("stock", GreaterOrEqual, 3)},
@@ -154,4 +194,27 @@ func TestTxnFunctionsFailOnlyOnCurrentReads(t *testing.T) {
 		return nil
 	}), ErrInvalidRequest)
 	equal(t, text(c, "unwritten"), "")
+}
+
+func TestTxnRequirementsFailOnlyOnCurrentReads(t *testing.T) {
+	c := connect(t, Config{})
+	must(c.Batch(ctx, OpPut("head", []byte("first")), OpPut("first", nil)))
+	equal(t, c.Transact(ctx, func(tx *Tx) error {
+		head := string(must(tx.Get("head")).Value)
+		if head == "first" {
+			must(c.Batch(ctx, OpPut("head", []byte("second")), OpPut("second", nil), OpDelete("first")))
+		}
+		tx.Require(Exists(head)) // true at every moment
+		tx.Append(head, []byte("x"))
+		return nil
+	}), nil)
+	equal(t, text(c, "second"), "x")
+}
+
+func TestTxnFunctionsHaveTheirOwnTimeout(t *testing.T) {
+	c := connect(t, Config{Timeout: time.Nanosecond})
+	equal(t, c.Transact(ctx, func(tx *Tx) error {
+		tx.Put("patient", nil)
+		return errorOf(tx.Scan(Prefix("patient")))
+	}), nil)
 }

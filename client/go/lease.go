@@ -119,9 +119,12 @@ func (l *Lease) age() time.Duration {
 func (l *Lease) timeLeft() time.Duration { return l.ttl*9/10 - l.age() }
 
 func (l *Lease) keepAlive() {
+	cluster := l.client.clusterID()
 	for l.Err() == nil {
 		pause := l.ttl/3 - l.age()
-		if pause <= 0 {
+		// A restored cluster has no leases, and gives their locks to others at once.
+		if current := l.client.clusterID(); pause <= 0 || current != cluster {
+			cluster = current
 			l.renew()
 			pause = l.ttl / 20
 		}

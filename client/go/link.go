@@ -35,6 +35,7 @@ type link struct {
 	ctx      context.Context // carries the login, and ends when the link fails
 	cancel   context.CancelFunc
 	wake     chan struct{}
+	cluster  atomic.Uint64 // the id in the node's shard map
 
 	// These are times of clock. A node answers every operation within its timeout, so replyDue
 	// detects a silent node even if all callers give up earlier. It is 0 after any reply.

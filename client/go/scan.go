@@ -8,12 +8,11 @@ import (
 	"flotilla/internal/wire"
 )
 
-const (
-	// A shard drops a snapshot that is unused for a minute.
-	snapshotKeepAlive = 10 * time.Second
-	// This limits the release of a snapshot or lease, which would also run out by itself.
-	cleanupTimeout = time.Second
-)
+// This limits the release of a snapshot or lease, which would also run out by itself.
+const cleanupTimeout = time.Second
+
+// A shard drops a snapshot that is unused for a minute. A test shortens this interval.
+var snapshotKeepAlive = 10 * time.Second
 
 // A Range has the keys from Start up to but excluding End, in byte order. An empty End is unbounded.
 type Range struct{ Start, End string }
@@ -43,6 +42,10 @@ func (c *Client) Scan(ctx context.Context, keys Range, options ...ReadOption) it
 			Consistency: o.consistency(), Reverse: o.reverse, KeysOnly: o.keysOnly, Limit: uint64(o.limit)}
 		// The limit in the request counts down, so that it is right for a resumed scan.
 		emit := func(row *wire.KeyValue) bool {
+			if ctx.Err() != nil {
+				yield(Entry{}, interrupted(ctx.Err(), nil))
+				return false
+			}
 			if o.limit > 0 {
 				message.Limit--
 			}
@@ -91,35 +94,44 @@ func (c *Client) scanSnapshot(ctx context.Context, message *wire.ScanRequest,
 	emit func(*wire.KeyValue) bool) error {
 	key := string(message.StartKey)
 	message.KeepSnapshot = true // so that the last page can be repeated too
-	firstRow := &wire.ScanRequest{StartKey: message.StartKey, EndKey: message.EndKey,
-		Reverse: message.Reverse, PageSize: 1, KeysOnly: true, KeepSnapshot: true}
-	defer func() {
-		if firstRow.PageToken != nil {
-			ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanupTimeout)
-			defer cancel()
-			_, _ = c.do(ctx, request{name: "close_snapshot", key: key, message: firstRow})
-		}
-	}()
-	for usedAt := time.Now(); ; {
+	for {
 		result, err := c.do(ctx, request{name: "snapshot_scan", key: key, message: message,
 			patience: snapshotPatience})
 		if err != nil {
 			return err
 		}
 		page := result.GetSnapshotScan()
-		firstRow.PageToken = page.GetSnapshotToken()
+		if message.PageToken == nil {
+			defer c.holdSnapshot(ctx, message, page.GetSnapshotToken())()
+		}
 		for _, row := range page.GetRows() {
 			if !emit(row) {
 				return nil
-			}
-			if time.Since(usedAt) > snapshotKeepAlive {
-				// The first page uses all shards. If a failure lasts, the next page reports it.
-				_, _ = c.do(ctx, request{name: "snapshot_scan", key: key, message: firstRow})
-				usedAt = time.Now()
 			}
 		}
 		if message.PageToken = page.GetNextPageToken(); len(message.PageToken) == 0 {
 			return nil
 		}
+	}
+}
+
+// holdSnapshot keeps a snapshot open, however long the scan's loop takes for an entry.
+func (c *Client) holdSnapshot(ctx context.Context, scan *wire.ScanRequest, token []byte) (release func()) {
+	key, interval := string(scan.StartKey), snapshotKeepAlive
+	firstRow := &wire.ScanRequest{StartKey: scan.StartKey, EndKey: scan.EndKey, PageToken: token,
+		Reverse: scan.Reverse, PageSize: 1, KeysOnly: true, KeepSnapshot: true}
+	holding, stop := context.WithCancel(ctx)
+	c.spawn(func() {
+		defer context.AfterFunc(c.ctx, stop)()
+		for sleep(holding, interval) {
+			// The first page uses all shards. If a failure lasts, the next page reports it.
+			_, _ = c.do(holding, request{name: "snapshot_scan", key: key, message: firstRow})
+		}
+	})
+	return func() {
+		stop()
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanupTimeout)
+		defer cancel()
+		_, _ = c.do(ctx, request{name: "close_snapshot", key: key, message: firstRow})
 	}
 }

@@ -22,11 +22,12 @@ const (
 
 // A session numbers writes, so that the cluster applies each of them once.
 type session struct {
-	token   []byte
-	expires time.Duration // a time of clock, from which it takes no new writes
-	next    uint64
-	lowest  atomic.Uint64       // the lowest sequence in use, or else next
-	inUse   [sessionWindow]bool // by sequence, modulo the window
+	token    []byte
+	expires  time.Duration // a time of clock, from which it takes no new writes
+	next     uint64
+	lowest   atomic.Uint64       // the lowest sequence in use, or else next
+	resumeAt uint64              // it takes no new writes until lowest has reached this
+	inUse    [sessionWindow]bool // by sequence, modulo the window
 }
 
 // sessions has one session, and further ones while a stuck write or many callers fill its window.
@@ -68,7 +69,7 @@ func (s *sessions) admit(c *call, now time.Duration) bool {
 		s.open = s.open[1:]
 	}
 	for _, each := range s.open {
-		if each.next-each.lowest.Load() < sessionWindow {
+		if lowest := each.lowest.Load(); each.next-lowest < sessionWindow && lowest >= each.resumeAt {
 			c.session, c.sequence = each, each.next
 			each.inUse[each.next%sessionWindow] = true
 			each.next++
@@ -115,6 +116,14 @@ func (s *sessions) leave(c *call) {
 	}
 	left.lowest.Store(lowest)
 	c.session, c.sequence = nil, 0
+}
+
+// suspend keeps new writes out of the call's session until its oldest write has ended. Dropping the
+// session would leave its results in the shard, which would soon have to evict sessions.
+func (s *sessions) suspend(c *call) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	c.session.resumeAt = c.session.lowest.Load() + 1
 }
 
 func (s *sessions) drop(lost *session) {

@@ -27,6 +27,12 @@ var pauseFactors = [...]time.Duration{0, 4, 16, 32, 32, 16, 16, 8, 8, 4}
 func (c *Client) Transact(ctx context.Context, fn func(*Tx) error) error {
 	r := c.retrier(ctx)
 	r.deadline = deadlineOf(ctx, transactTimeout)
+	if _, hasDeadline := ctx.Deadline(); !hasDeadline {
+		// The last attempt gets time to finish, so that conflicts alone leave no outcome unknown.
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, transactTimeout+min(c.config.Timeout, never))
+		defer cancel()
+	}
 	end := r.ended(clock())
 	for conflicts := 0; end == nil; conflicts++ {
 		began := time.Now()
@@ -73,7 +79,7 @@ func (tx *Tx) finish(result error) (conflict bool, err error) {
 	if done, err = tx.client.Txn(tx.ctx, Txn{If: tx.required}); err != nil || done.Succeeded {
 		return done.Succeeded || metLocks(err), err
 	}
-	return tx.confirm(conditionFailed())
+	return tx.checkReads(conditionFailed()) // even a single read is older than that check
 }
 
 // confirm returns result if the attempt's reads are current.
@@ -81,6 +87,10 @@ func (tx *Tx) confirm(result error) (conflict bool, err error) {
 	if len(tx.reads) <= 1 && len(tx.ranges) == 0 {
 		return false, result // one read is of one moment by itself
 	}
+	return tx.checkReads(result)
+}
+
+func (tx *Tx) checkReads(result error) (conflict bool, err error) {
 	check, err := tx.client.Txn(tx.ctx, Txn{If: tx.conditions()})
 	if err != nil {
 		return metLocks(err), err

@@ -24,7 +24,7 @@ LIBRARY = SOURCE / "client" / "go"
 PATH = f"{os.environ['PATH']}:/usr/local/go/bin:/usr/lib/go/bin"
 # Each kind of cluster runs the Go tests whose names begin like this.
 HEALTHY, FAULTS = "Test(Keys|Txn|Watch|Lease|Lock)", "TestFault"
-LOGINS, OLD_CLUSTER = "TestLogin", "TestOldCluster"
+LOGINS, OLD_CLUSTER, RESTORE = "TestLogin", "TestOldCluster", "TestRestore"
 
 MakeCluster = Callable[..., GrpcCluster]
 pytestmark = pytest.mark.skipif(not shutil.which("go", path=PATH), reason="Go is not installed")
@@ -110,7 +110,7 @@ def tests(tmp_path_factory: pytest.TempPathFactory) -> pathlib.Path:
 def test_every_go_test_gets_a_cluster() -> None:
     sources = [file.read_text(encoding="utf-8") for file in LIBRARY.glob("*_test.go")]
     tagged = "".join(text for text in sources if text.startswith("//go:build cluster"))
-    left_out = rf"func (?!{HEALTHY}|{FAULTS}|{LOGINS}|{OLD_CLUSTER})Test\w*"
+    left_out = rf"func (?!{HEALTHY}|{FAULTS}|{LOGINS}|{OLD_CLUSTER}|{RESTORE})Test\w*"
     assert [found[0] for found in re.finditer(left_out, tagged)] == ["func TestMain"]
 
 
@@ -128,6 +128,11 @@ def test_old_cluster(tests: pathlib.Path, make_cluster: MakeCluster, program: pa
     Store(program, cluster).wait_until_listed()
     root = Operator(cluster, FLOTILLA_USER="root", FLOTILLA_PASSWORD="password-of-root")
     root.run(tests, OLD_CLUSTER)
+
+
+def test_restore(tests: pathlib.Path, make_cluster: MakeCluster, tmp_path: pathlib.Path) -> None:
+    old, new = (make_cluster(1, folder=tmp_path / name).start() for name in ("old", "new"))
+    Operator(old, EMPTY_CLUSTER=new.nodes[0].client).run(tests, RESTORE)
 
 
 def test_logins(tests: pathlib.Path, make_cluster: MakeCluster, tmp_path: pathlib.Path) -> None:
