@@ -50,7 +50,10 @@ class Core:
 
     async def call(self, name: str, request: Fields, timeout: Duration | None, *,
                    written_key: bytes | None = None, patience: float = PATIENCE_SECONDS) -> Any:
-        """A call with `written_key` runs in a session. All others must be safe to repeat."""
+        """A call with `written_key` runs in a session. All others must be safe to repeat.
+
+        The response's `is_repeat` says whether an earlier attempt may have had an effect.
+        """
         self._check_owner()
         return await _Call(self, name, request, written_key, patience, self.timeout(timeout)).run()
 
@@ -187,16 +190,20 @@ class _Call:
         if self._write:
             header |= self._write.header() | {"first_try": before is Outcome.NOT_APPLIED}
         try:
-            return await connection.call(self._name, {"header": header, **self._request}, patience)
+            response = await connection.call(self._name, {"header": header, **self._request},
+                                             patience)
         except FlotillaError as error:
             if error.reason in _STORED_FAILURES:
                 self._outcome = Outcome.NOT_APPLIED
             else:
                 self._outcome = before if error.outcome is Outcome.NOT_APPLIED else error.outcome
             raise
+        response.is_repeat = before is not Outcome.NOT_APPLIED
+        return response
 
     def _may_retry(self, error: FlotillaError) -> bool:
-        if self._write and error.reason == "SESSION_UNKNOWN":
+        if self._write and (error.reason == "SESSION_UNKNOWN" or (
+                self._outcome is Outcome.NOT_APPLIED and self._write.is_held_up(error))):
             self._core.sessions.drop(self._write.session)
             self._write.finish()
             self._write = None

@@ -43,19 +43,29 @@ def _opening(method: Callable[Concatenate[Any, P], Coroutine[Any, Any, Any]],
              wrap: Callable[[Client, Any], T]) -> Callable[Concatenate[Any, P], T]:
     @functools.wraps(method)
     def call(self: Client, /, *args: P.args, **kwargs: P.kwargs) -> T:
-        return wrap(self, self._run(method(self._inner, *args, **kwargs)))
+        # Nobody else could release a lock that is acquired just before an interruption.
+        return wrap(self, self._run(method(self._inner, *args, **kwargs),
+                                    undo=lambda handle: handle._abandon()))
     return call
+
+
+class _Entries(Iterator[Entry]):
+    """After an error, a generator would end as if the scan were complete. This one goes on."""
+
+    def __init__(self, client: Client, scan: Scan) -> None:
+        self._run, self._scan = client._run, scan
+
+    def __next__(self) -> Entry:
+        if not self._scan._entries and not self._run(self._scan._fill()):
+            raise StopIteration
+        return self._scan._entries.popleft()
 
 
 def _iterating(method: Callable[Concatenate[Any, P], Scan]
                ) -> Callable[Concatenate[Any, P], Iterator[Entry]]:
-    def entries(client: Client, scan: Scan) -> Iterator[Entry]:
-        while scan._left:
-            yield from client._run(scan._next_page())
-
     @functools.wraps(method)
     def call(self: Client, /, *args: P.args, **kwargs: P.kwargs) -> Iterator[Entry]:
-        return entries(self, method(self._inner, *args, **kwargs))
+        return _Entries(self, method(self._inner, *args, **kwargs))
     return call
 
 
@@ -84,13 +94,17 @@ class _Handle:
 
 
 class Watch(_Handle, Generic[T]):
-    """An iterator that ends when any thread closes it or its client."""
+    """An iterator that ends when any thread closes it or its client. Dropping it closes it."""
 
     _inner: AsyncWatch[T]
 
+    def __init__(self, client: Client, inner: AsyncWatch[T]) -> None:
+        super().__init__(client, inner)
+        weakref.finalize(self, client._thread.post, inner._abandon).atexit = False
+
     def next(self, timeout: Duration | None = None) -> T:
         """Raises TimeoutError if nothing arrives in time. The watch then goes on."""
-        return self._run(self._inner.next(timeout))
+        return self._run(self._inner.next(timeout), undo=self._inner._put_back)
 
     def close(self) -> None:
         self.__exit__(None)
@@ -110,6 +124,12 @@ class Watch(_Handle, Generic[T]):
 class Lease(_Handle):
     __doc__ = AsyncLease.__doc__
     _inner: AsyncLease
+
+    def __exit__(self, *error: object) -> None:
+        super().__exit__(*error)
+        # A closed client runs nothing, and so has not reported a loss.
+        if error[0] is None:
+            self._inner._report_loss()
 
     @property
     def id(self) -> bytes:
@@ -215,6 +235,6 @@ class Client:
                 if self._run(attempts.finish(tx, commit=True)):
                     return result
 
-    def _run(self, work: Coroutine[Any, Any, T]) -> T:
+    def _run(self, work: Coroutine[Any, Any, T], undo: Callable[[T], object] | None = None) -> T:
         # Handles keep this method, and through it the client, from being collected.
-        return self._thread.run(work)
+        return self._thread.run(work, undo)

@@ -20,6 +20,7 @@ _RENEW_AFTER, _LOST_AFTER = 1 / 3, 0.9
 _WAIT_SECONDS_PER_CALL = 2.0
 # A node that cannot queue a waiter answers at once, and must not be asked in a busy loop.
 _CALL_INTERVAL_SECONDS = 0.05
+_KEY_IS_GONE = "the lock's key was deleted or overwritten"
 
 
 class AsyncLease(Handle):
@@ -35,7 +36,7 @@ class AsyncLease(Handle):
         self._ended = asyncio.Event()
         self._loss: LeaseLost | None = None
         self._revocation: asyncio.Task[Any] | None = None
-        self._is_detached = False
+        self._is_detached = self._has_tried_revoking = False
         core.register(self)
         self._renewals = core.spawn(self._keep_alive())
 
@@ -52,7 +53,10 @@ class AsyncLease(Handle):
 
     async def wait_lost(self, timeout: Duration | None = None) -> bool:
         """Waits until the lease is lost or released, and returns `lost`."""
-        await wait_at_most(wait_seconds("timeout", timeout), self._ended)
+        deadline = now() + wait_seconds("timeout", timeout)
+        # The time also runs out if the program has cancelled the task that renews.
+        while (left := min(self.time_left, deadline - now())) > 0:
+            await wait_at_most(left, self._ended)
         return self.lost
 
     async def put(self, key: Data, value: Data, *, timeout: Duration | None = None) -> int:
@@ -83,7 +87,11 @@ class AsyncLease(Handle):
             # The block's work is done, and an error would suggest otherwise.
             with contextlib.suppress(FlotillaError):
                 await self.release()
-        if self._loss and kind is None:
+        if kind is None:
+            self._report_loss()
+
+    def _report_loss(self) -> None:
+        if self._loss:
             raise LeaseLost(self._loss.message, self._loss.reason, Outcome.UNKNOWN)
 
     @classmethod
@@ -123,8 +131,20 @@ class AsyncLease(Handle):
 
     def _abandon(self) -> None:
         self._end()
-        self._revocation = self._revocation or self._core.spawn(
-            self._core.call("revoke_lease", {"lease_id": self.id}, None))
+        self._revocation = self._revocation or self._core.spawn(self._revoke())
+
+    async def _revoke(self) -> None:
+        is_first, self._has_tried_revoking = not self._has_tried_revoking, True
+        try:
+            response = await self._core.call("revoke_lease", {"lease_id": self.id}, None)
+        except BaseException:
+            self._revocation = None
+            raise
+        # Only this shows a loss since the last renewal. A repeat may find its own effect.
+        if not response.found and is_first and not response.is_repeat:
+            self._loss = self._loss or LeaseLost("the lease had ended before its release")
+        elif response.found and self._token and not response.deleted:
+            self._loss = self._loss or LeaseLost(_KEY_IS_GONE, "LOCK_LOST")
 
     async def _keep_alive(self) -> None:
         loss = None
@@ -149,7 +169,7 @@ class AsyncLease(Handle):
         response = await self._core.call("renew_lease", {"lease_id": self.id, "condition": fence},
                                          left, patience=min(PATIENCE_SECONDS, self._ttl / 4))
         if not response.succeeded:
-            raise LeaseLost("the lock's key was deleted or overwritten", "LOCK_LOST")
+            raise LeaseLost(_KEY_IS_GONE, "LOCK_LOST")
         with self._mutex:
             if self._time_left():
                 self._renewed_at = sent_at

@@ -10,7 +10,6 @@ from typing import Any, TypeVar
 
 from ._connection import check_process
 from ._errors import ClientClosed
-from ._handles import Handle
 
 T = TypeVar("T")
 
@@ -26,8 +25,11 @@ class LoopThread:
         self._is_closed = False
         self._process = 0  # the one that has started the thread
 
-    def run(self, work: Coroutine[Any, Any, T]) -> T:
-        """Waits for the result. An interruption, such as Ctrl-C, cancels the work."""
+    def run(self, work: Coroutine[Any, Any, T], undo: Callable[[T], object] | None) -> T:
+        """Waits for the result. An interruption, such as Ctrl-C, cancels the work.
+
+        If it is too late for that, `undo` gets the result that the caller has missed.
+        """
         done: queue.SimpleQueue[asyncio.Task[T]] = queue.SimpleQueue()
         task: asyncio.Task[T] | None = None
 
@@ -37,15 +39,13 @@ class LoopThread:
             task.add_done_callback(done.put)
 
         def cancel() -> None:
-            if task and not task.cancel() and not task.exception():
-                # Nobody else could release a lock that was acquired at the last moment.
-                if isinstance(result := task.result(), Handle):
-                    result._abandon()
+            if task and not task.cancel() and not task.exception() and undo:
+                undo(task.result())
 
         try:
-            finished = done.get() if self._post(begin) else None
+            finished = done.get() if self.post(begin) else None
         except BaseException:
-            self._post(cancel)
+            self.post(cancel)
             raise
         if finished is None:
             work.close()
@@ -58,7 +58,7 @@ class LoopThread:
             return
         with self._mutex:
             if self._process:
-                self._post(self._stopping.set)
+                self.post(self._stopping.set)
             self._is_closed = True
 
     def close(self) -> None:
@@ -69,7 +69,7 @@ class LoopThread:
     def _is_inherited(self) -> bool:
         return self._process not in (0, os.getpid())
 
-    def _post(self, callback: Callable[[], None]) -> bool:
+    def post(self, callback: Callable[[], None]) -> bool:
         if self._is_inherited():
             return False
         with self._mutex:

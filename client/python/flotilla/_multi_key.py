@@ -76,12 +76,16 @@ class Scan(AsyncIterator[Entry]):
         self._reading = asyncio.Lock()
 
     async def __anext__(self) -> Entry:
+        if not await self._fill():
+            raise StopAsyncIteration
+        return self._entries.popleft()
+
+    async def _fill(self) -> bool:
+        """Returns whether there is another entry."""
         async with self._reading:
-            while not self._entries:
-                if not self._left:
-                    raise StopAsyncIteration
+            while self._left and not self._entries:
                 self._entries += await self._next_page()
-            return self._entries.popleft()
+            return bool(self._entries)
 
     async def _next_page(self) -> list[Entry]:
         size = min(self._page_size, self._left)

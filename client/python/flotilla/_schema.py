@@ -91,7 +91,7 @@ MESSAGES = {
     "LeasePutRequest": _HEADER + "2:lease_id:bytes 3:key:bytes 4:value:bytes",
     "LeasePutResponse": "2:version:uint",
     "RevokeLeaseRequest": _HEADER + "2:lease_id:bytes",
-    "RevokeLeaseResponse": "",
+    "RevokeLeaseResponse": "1:found:bool 2:deleted:uint",
     "LockRequest": _HEADER + "2:lease_id:bytes 3:key:bytes 4:value:bytes 5:wait_ms:uint",
     "LockResponse": "1:acquired:bool 2:fencing_token:uint 3:holder:KeyValue 4:holder_user:string",
 

@@ -7,13 +7,15 @@ from typing import NamedTuple
 
 from ._codec import Fields
 from ._connection import Connection
-from ._errors import InvalidRequest, Unsupported
+from ._errors import FlotillaError, InvalidRequest, Unsupported
 from ._timing import milliseconds, now, wait_at_most
 
 # A token is good in all shards for ten minutes. The rest of that time is left to retries.
 _SESSION_SECONDS = 240.0
 # A shard keeps 4,096 unacknowledged results, and one stuck write stops all acknowledgements.
 _SPAN_MAX = 2048
+# Large results fill a session sooner. A burst of them passes, and must not open many sessions.
+_FULL_SECONDS_MAX = 1.0
 # Writes wait this long for a session that another write is opening, whose shard may be down.
 _SHARED_OPENING_SECONDS = 0.1
 _UPGRADE = ("writes through this library need cluster version 4; upgrade the cluster: install "
@@ -37,10 +39,17 @@ class Session:
 class WriteId(NamedTuple):
     session: Session
     sequence: int
+    began: float
 
     def header(self) -> Fields:
         return {"session_token": self.session.token, "sequence": self.sequence,
                 "acknowledged_below": self.session.lowest_pending()}
+
+    def is_held_up(self, error: FlotillaError) -> bool:
+        """Whether an earlier write keeps the session full. Only the text tells it from overload."""
+        return ("too many unacknowledged" in error.message
+                and self.session.lowest_pending() < self.sequence
+                and now() - self.began > _FULL_SECONDS_MAX)
 
     def finish(self) -> None:
         del self.session.pending[self.sequence]
@@ -59,7 +68,7 @@ class Sessions:
                 await wait_at_most(left, self._opening)
             else:
                 await self._open(connection, key, patience)
-        write = WriteId(self._current, self._current.next_sequence)
+        write = WriteId(self._current, self._current.next_sequence, now())
         self._current.pending[write.sequence] = None
         self._current.next_sequence += 1
         return write

@@ -94,6 +94,8 @@ class AsyncWatch(Handle, Generic[T]):
         core.register(self)
         # With a task of its own, the watch loses nothing when a reader is cancelled.
         self._task = core.spawn(self._run())
+        # A program that shuts down may cancel all tasks, and readers must not wait for ever.
+        self._task.add_done_callback(lambda _: None if self._end else self._abandon())
 
     async def next(self, timeout: Duration | None = None) -> T:
         """Raises TimeoutError if nothing arrives in time. The watch then goes on."""
@@ -134,6 +136,11 @@ class AsyncWatch(Handle, Generic[T]):
             self._abandon()
             raise
         return self
+
+    def _put_back(self, item: T) -> None:
+        if not isinstance(self._end, ClientClosed):
+            self._items.appendleft(item)
+            self._filled.set()
 
     def _abandon(self) -> None:
         self._task.cancel()

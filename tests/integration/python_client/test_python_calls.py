@@ -208,6 +208,13 @@ def test_watch(client: Client, shared_cluster: GrpcCluster) -> None:
     wait_until(lambda: not gauge(shared_cluster, "watches"), "the node ends the watches")
 
 
+def test_a_watch_ends_with_its_iterator(client: Client, shared_cluster: GrpcCluster) -> None:
+    for _ in client.watch("k"):
+        wait_until(lambda: gauge(shared_cluster, "watches"), "the metrics show the watch")
+        break
+    wait_until(lambda: not gauge(shared_cluster, "watches"), "the node ends the watch", 10)
+
+
 def test_a_watch_joins_the_parts_of_a_large_write(client: Client) -> None:
     keys = [f"{{large}}{number}" for number in range(6)]
     for key in keys:
@@ -244,6 +251,23 @@ def test_locks(client: Client) -> None:
         assert second.wait_lost(30)
     with pytest.raises(flotilla.FlotillaError, match="NOT_A_LOCK"):
         client.lock("l")
+
+
+def test_a_block_reports_a_loss_since_the_last_renewal(client: Client, shared_node: Node) -> None:
+    with pytest.raises(flotilla.LeaseLost, match="LOCK_LOST"), client.lock("l", ttl=600):
+        client.delete("l")
+        client.lock("l", wait=0)
+    with pytest.raises(flotilla.LeaseLost), client.lease("k", ttl=600) as lease:
+        shared_node.channel.unary_unary("/flotilla.v1.LeaseService/Revoke")(
+            api.kv.RevokeLeaseRequest(lease_id=lease.id).SerializeToString())
+
+
+def test_a_block_reports_a_loss_after_its_client_has_closed(client: Client) -> None:
+    with pytest.raises(flotilla.LeaseLost), client.campaign("e", "a") as leader:
+        client.delete("e")
+        with contextlib.suppress(flotilla.LeaseLost):
+            leader.proclaim("b")
+        client.close()
 
 
 def test_elections(client: Client) -> None:

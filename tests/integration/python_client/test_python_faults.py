@@ -3,6 +3,7 @@
 import asyncio
 import concurrent.futures
 import contextlib
+import pathlib
 import signal
 import threading
 from collections.abc import Callable, Iterator
@@ -16,6 +17,7 @@ from chaos.clusters.grpc_cluster import ONE_SHARD, GrpcCluster
 from chaos.clusters.processes import wait_until
 from flotilla import AsyncClient, Client, Op, Outcome
 from python_client.proxy import Proxy
+from releases.test_released_data import FLAGS, RECORDINGS, Store, unpack
 from web import tool
 
 
@@ -108,6 +110,38 @@ def test_a_stuck_write_holds_up_no_others(proxy: Proxy, client: Client) -> None:
     assert [entry.value for entry in client.scan()] == [b"4500", b"x"]
 
 
+def test_a_stuck_write_holds_up_no_large_results(proxy: Proxy, proxied: Client) -> None:
+    proxied.put("k", bytes(1_000_000))
+    proxy.is_delivered = lambda operation: not operation.HasField("append")
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        pool.submit(proxied.append, "stuck", "x", timeout=120)
+        wait_until(lambda: proxy.headers("append"), "it is sent")
+        try:
+            for _ in range(12):
+                assert not proxied.compare_and_swap(flotilla.Condition.absent("k"), "", timeout=10)
+        finally:
+            proxy.is_delivered = lambda _: True
+
+
+def test_a_scan_goes_on_after_an_error(proxy: Proxy, proxied: Client) -> None:
+    proxied.batch(Op.put(key, "") for key in "ab")
+    scan = proxied.scan(page_size=1, timeout=3)
+    assert next(scan).key == b"a"
+    proxy.is_silent = True
+    assert failure_of(next, scan)[0] is flotilla.Unavailable
+    proxy.is_silent = False
+    assert [entry.key for entry in scan] == [b"b"]
+
+
+def test_a_failed_release_can_be_repeated(proxy: Proxy, proxied: Client) -> None:
+    lock = proxied.lock("l", ttl=600)
+    proxy.change_operation = lambda operation: operation.revoke_lease.ClearField("lease_id")
+    failure_of(lock.release)
+    proxy.change_operation = lambda _: None
+    lock.release()
+    assert proxied.get("l") is None
+
+
 def test_a_node_without_sessions_for_all_shards_asks_for_an_upgrade(proxy: Proxy) -> None:
     def change(operation: Any) -> None:
         if operation.HasField("open_session"):
@@ -118,6 +152,24 @@ def test_a_node_without_sessions_for_all_shards_asks_for_an_upgrade(proxy: Proxy
         with pytest.raises(flotilla.Unsupported, match="upgrade the cluster.*NOT_APPLIED"):
             old.put("never", "v")
         assert old.get("never") is None
+
+
+def test_cluster_version_3_serves_reads_and_refuses_writes_until_it_is_raised(
+        make_cluster: Callable[..., GrpcCluster], program: pathlib.Path,
+        tmp_path: pathlib.Path) -> None:
+    recording, = (each for each in RECORDINGS if each.name == "1fd9ccd")  # release 0.3.0
+    unpack(recording / "data.tar.xz.base64", tmp_path / "node1/data")
+    store = Store(program, make_cluster(1, FLAGS))
+    store.wait_until_listed()
+    root = flotilla.Credentials(user="root", password="password-of-root")
+    with Client(store.node.client, credentials=root, timeout=30) as old, old.observe("k") as watch:
+        for write in (old.increment, old.lock):
+            with pytest.raises(flotilla.Unsupported, match="upgrade the cluster.*NOT_APPLIED"):
+                write("k")
+        assert old.transact(lambda tx: tx.scan(limit=2)) == list(old.scan(limit=2, snapshot=True))
+        store.administer("cluster upgrade")
+        with old.campaign("k", "v"):
+            assert watch.next(30) is None and watch.next(30).value == b"v"
 
 
 def test_another_cluster_is_refused_and_so_are_its_cursors(
@@ -177,6 +229,38 @@ def test_cancellation(proxy: Proxy, client: Client) -> None:
 
     proxy.is_delivered = lambda operation: not operation.HasField("get")
     asyncio.run(main())
+
+
+def test_handles_end_when_a_program_cancels_all_tasks(proxy: Proxy, client: Client) -> None:
+    async def main() -> None:
+        async with AsyncClient(proxy.address, timeout=30) as aio:
+            lock, watch = await aio.lock("l", ttl=3), await aio.watch("k")
+            for task in asyncio.all_tasks() - {asyncio.current_task()}:
+                task.cancel()
+            assert await asyncio.wait_for(lock.wait_lost(), 10)
+            with pytest.raises(flotilla.ClientClosed):
+                while True:
+                    await watch.next(5)
+
+    asyncio.run(main())
+
+
+def test_an_interrupted_reader_misses_no_event(client: Client) -> None:
+    def interrupt(*_: object) -> None:
+        client.put("e", "v")
+        witness.next(30)
+        client.get("e")
+        raise KeyboardInterrupt
+
+    with client.observe("e") as leaders, client.observe("e") as witness:
+        assert leaders.next(30) is witness.next(30) is None
+        previous = signal.signal(signal.SIGUSR1, interrupt)
+        with pytest.raises(KeyboardInterrupt):
+            threading.Timer(0.2, signal.pthread_kill,
+                            [threading.get_ident(), signal.SIGUSR1]).start()
+            leaders.next(30)
+        signal.signal(signal.SIGUSR1, previous)
+        assert leaders.next(5).value == b"v"
 
 
 def test_close_ends_everything(proxy: Proxy, proxied: Client, client: Client) -> None:

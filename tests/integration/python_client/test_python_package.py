@@ -77,6 +77,11 @@ def test_the_codec_skips_fields_of_later_releases_and_refuses_cut_messages() -> 
             _codec.decode("KeyValue", data[:size])
 
 
+def test_the_wheel_has_the_license(python: pathlib.Path) -> None:
+    installed, = python.parents[1].glob("lib/*/site-packages/flotilla_client-*/**/LICENSE")
+    assert installed.read_text() == (SOURCE / "LICENSE").read_text()
+
+
 def test_the_readme(run: Run) -> None:
     program, = re.findall(r"```python\n(.*?)```", (SOURCE / "README.md").read_text(), re.DOTALL)
     assert run(program) == "b'hello'"
