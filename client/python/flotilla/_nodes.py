@@ -129,6 +129,10 @@ class Nodes:
         if self._cluster_id not in (0, shard_map.cluster_id, shard_map.restored_from_cluster_id):
             raise Unavailable(f"{connection.address} does not belong to the cluster that this "
                               "client reached first")
+        if self._cluster_id not in (0, shard_map.cluster_id):
+            # Watches would otherwise stay with the original cluster, if that still runs.
+            for other in set(self._connections) - {connection}:
+                other.close(Unavailable("the client has moved to a restored cluster"))
         self._cluster_id = shard_map.cluster_id
         self._zones = {node.client_address: node.zone for node in shard_map.nodes
                        if node.client_address}

@@ -320,3 +320,22 @@ def test_writes_a_watch_and_a_lock_survive_a_pause_a_split_and_a_kill(
         wait_until(lambda: seen.extend(int(each.entry.value) for each in watch.next(30).events)
                    or len(seen) >= len(sums), "the watch catches up")
         assert seen == sorted(sums) == list(range(1, len(sums) + 1))
+
+
+def test_a_watch_follows_its_client_to_a_restored_cluster(
+        make_cluster: Callable[..., GrpcCluster], tmp_path: pathlib.Path) -> None:
+    old, new = (make_cluster(1, folder=tmp_path / name).start().nodes[0] for name in ("old", "new"))
+    with Proxy(old) as proxy, Client(proxy.address, timeout=30) as client:
+        client.put("k", "old")
+        tool(old, "backup", "create", tmp_path / "backup")
+        tool(new, "backup", "restore", tmp_path / "backup")
+        with client.watch("k", initial_state=True) as watch:
+            while not watch.next(30).synced:
+                pass
+            # One unanswered read makes the client connect again, while the old node still runs.
+            proxy.node, lost = new, len(proxy.operations) + 1
+            proxy.is_delivered = lambda _: len(proxy.operations) != lost
+            client.get("k")
+            client.put("k", "new")
+            with pytest.raises(flotilla.Compacted, match="before a restore"):
+                wait_until(lambda: watch.next(30).events, "the watch notices the restore", 20)
