@@ -255,6 +255,11 @@ TEST_F(TransactTest, AFenceEndsTheTransactionsOfAFormerHolder) {
             reason::kConditionFailed);
 }
 
+TEST_F(TransactTest, ARequirementThatRestsOnOneOutdatedReadIsRetried) {
+  const auto use = [](Tx& tx) { tx.Require(Condition::ValueIs("d", tx.Get("d")->value)); };
+  EXPECT_EQ(RunsWith(use, Mutation::Put("d", "2")), 2);
+}
+
 TEST_F(TransactTest, TheLimitsAreExact) {
   const auto limit_is = [&](int most, const std::function<void(Tx&, std::string)>& use) {
     const auto run = [&](int count) {

@@ -183,9 +183,11 @@ class AsyncTx(TxWrites):
     async def _txn(self, conditions: list[Condition], writes: Iterable[Op] = ()) -> bool:
         return (await _multi_key.txn(self._core, conditions, writes, (), None)).succeeded
 
-    async def _reads_are_current(self) -> bool:
-        # A single linearizable read is of one moment by itself.
-        return len(self._rows) <= 1 and not self._ranges or await self._txn(self._conditions())
+    async def _reads_are_current(self, failure: FlotillaError | None) -> bool:
+        # A single linearizable read is of one moment by itself. Checking the required conditions
+        # is one more read.
+        reads = len(self._rows) + isinstance(failure, ConditionFailed)
+        return reads <= 1 and not self._ranges or await self._txn(self._conditions())
 
     async def _finish(self, commit: bool) -> bool:
         """Returns False after a conflict."""
@@ -205,7 +207,7 @@ class AsyncTx(TxWrites):
                     raise
                 failure = error
         # A result or an error that follows from reads of different moments must not get out.
-        if not (failure and is_transient(failure)) and not await self._reads_are_current():
+        if not (failure and is_transient(failure)) and not await self._reads_are_current(failure):
             return False
         if failure:
             raise failure

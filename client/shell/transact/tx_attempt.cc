@@ -244,6 +244,11 @@ std::optional<Status> TxAttempt::Abandon(Status result) {
   if (!failure_.ok()) result = failure_;
   // A single linearizable read is of one moment by itself.
   if (reads_.rows().size() <= 1 && reads_.ranges().empty()) return result;
+  return IfReadsAreCurrent(std::move(result));
+}
+
+std::optional<Status> TxAttempt::IfReadsAreCurrent(Status result) {
+  if (reads_.rows().empty() && reads_.ranges().empty()) return result;
   const StatusCode code = failure_.code();
   const bool may_follow_from_reads =
       code == StatusCode::kOk || code == StatusCode::kInvalidArgument ||
@@ -280,9 +285,10 @@ std::optional<Status> TxAttempt::Commit() {
   const StatusOr<bool> required = Holds(std::move(required_));
   if (!required.ok()) return FailureOfCheck(required.status());
   if (*required) return std::nullopt;
-  return Abandon(Status(StatusCode::kFailedPrecondition,
-                        "a condition that the transaction requires is false",
-                        reason::kConditionFailed));
+  // Even a single read is of another moment than that check.
+  return IfReadsAreCurrent(Status(StatusCode::kFailedPrecondition,
+                                  "a condition that the transaction requires is false",
+                                  reason::kConditionFailed));
 }
 
 }  // namespace internal

@@ -54,6 +54,7 @@ class TxAttempt {
   bool IsDeleted(const std::string& key) const;
   // Whether the conditions all hold at one moment.
   StatusOr<bool> Holds(std::vector<Condition> conditions);
+  std::optional<Status> IfReadsAreCurrent(Status result);
   WriteOptions CommitOptions() const { return {options_.call_timeout, options_.traceparent}; }
 
   KvClient& client_;

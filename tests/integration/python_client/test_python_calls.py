@@ -174,6 +174,17 @@ def test_a_scan_conflicts_up_to_its_limit(client: Client, added: str, conflicts:
     assert seen == [True]
 
 
+def test_a_requirement_that_rests_on_one_outdated_read_is_retried(client: Client) -> None:
+    def require_what_was_read(tx: Tx) -> bool:
+        entry = tx.get("k")
+        tx.require(Condition.version("k", "==", entry.version if entry else 0))
+        if not entry:
+            client.put("k", "v")
+        return entry is not None
+
+    assert client.transact(require_what_was_read)
+
+
 def test_a_failed_transaction_writes_nothing(client: Client) -> None:
     def ignore_a_failed_read(tx: Tx) -> None:
         with contextlib.suppress(flotilla.InvalidRequest):
