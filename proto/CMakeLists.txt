@@ -32,6 +32,5 @@ flotilla_proto(backup GRPC PROTOS flotilla/tool/v1/backup.proto)
 
 # Compiled in, not taken from gRPC's own library, so that reflection can describe it and grpcurl can
 # call it.
-flotilla_proto(health GRPC PROTOS grpc/health/v1/health.proto IMPORT_ROOT /usr/share/grpc-proto)
-flotilla_proto(reflection GRPC PROTOS grpc/reflection/v1alpha/reflection.proto
-  IMPORT_ROOT /usr/share/grpc-proto)
+flotilla_proto(health GRPC PROTOS grpc/health/v1/health.proto)
+flotilla_proto(reflection GRPC PROTOS grpc/reflection/v1alpha/reflection.proto)

@@ -27,8 +27,10 @@ def generate(out: pathlib.Path) -> None:
     proto = SOURCE / "proto"
     _compile(proto, [*sorted((proto / "flotilla/v1").glob("*.proto")),
                      proto / "flotilla/tool/v1/backup.proto"], out)
-    _compile(SYSTEM_PROTOS, [SYSTEM_PROTOS / "grpc/health/v1/health.proto",
-                             SYSTEM_PROTOS / "grpc/reflection/v1alpha/reflection.proto"], out)
+    # Where gRPC's own definitions are installed, the tests show that ours are compatible.
+    standard = SYSTEM_PROTOS if SYSTEM_PROTOS.exists() else proto
+    _compile(standard, [standard / "grpc/health/v1/health.proto",
+                        standard / "grpc/reflection/v1alpha/reflection.proto"], out)
     # The installed package "grpc" has the same name as the folder of the health protocol.
     (out / "grpc").rename(out / "grpc_protocols")
     for file in (out / "grpc_protocols").rglob("*.py"):
