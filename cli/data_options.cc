@@ -214,7 +214,8 @@ void AddTxn(CommandTree& tree) {
   auto txn = std::make_shared<TxnArguments>();
   CLI::App* command = tree.AddWithJson(
       tree.app(), "txn", "Read and write several keys atomically, under conditions", kWrites);
-  command->add_option("json", txn->json, "The transaction (default: standard input)")
+  // CLI11 2.4 refuses an argument that is named like an option, such as --json.
+  command->add_option("transaction", txn->json, "The transaction (default: standard input)")
       ->type_name("JSON");
   command->add_flag("--current", txn->current,
                     "If a condition does not hold, print the current values of the tested keys");

@@ -105,8 +105,9 @@ inline void AddKey(CLI::App& command, std::string& key) {
 inline CLI::Option* AddWords(CLI::App& command, const char* name, std::vector<std::string>& words,
                              const char* description) {
   constexpr int kNeverEnough = 1 << 20;
-  const auto set_words = [&words](const CLI::results_t& given) {
-    words = given;
+  // CLI11 2.4 appends "%%" to what it passes here, if that is only "{}".
+  const auto set_words = [&command, name, &words](const CLI::results_t&) {
+    words = command.get_option(name)->results();
     return true;
   };
   return command.add_option(name, set_words, description)

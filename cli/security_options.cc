@@ -219,8 +219,9 @@ class AccessCommands {
     CLI::App* group = command.add_option_group(
         "Permissions", "each may be repeated; the prefix '' means all keys");
     const auto add = [&](const char* name, Permission permission, const char* description) {
-      const auto take = [given = given_, permission](const CLI::results_t& prefixes) {
-        for (const std::string& prefix : prefixes)
+      // As in AddWords, only the option's own results are literal.
+      const auto take = [given = given_, permission, group, name](const CLI::results_t&) {
+        for (const std::string& prefix : group->get_option(name)->results())
           given->role.grants.push_back({permission, prefix});
         return true;
       };
