@@ -32,6 +32,12 @@ if(NOT CMAKE_BUILD_TYPE)
   set(CMAKE_BUILD_TYPE RelWithDebInfo)
 endif()
 
+# Warnings are errors only on the system of CI. Newer compilers and libraries bring new ones, which
+# must not stop a user's build.
+cmake_host_system_information(RESULT distribution QUERY DISTRIB_VERSION_CODENAME)
+if(NOT distribution STREQUAL "bookworm")
+  set(CMAKE_COMPILE_WARNING_AS_ERROR OFF)
+endif()
 # A field that a designated initializer leaves out has its default: that is what they are for.
 add_compile_options(-Wall -Wextra -Wshadow -Wnon-virtual-dtor -Woverloaded-virtual
                     -Wno-missing-field-initializers)

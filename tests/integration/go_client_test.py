@@ -27,7 +27,9 @@ HEALTHY, FAULTS = "Test(Keys|Txn|Watch|Lease|Lock)", "TestFault"
 LOGINS, OLD_CLUSTER, RESTORE = "TestLogin", "TestOldCluster", "TestRestore"
 
 MakeCluster = Callable[..., GrpcCluster]
-pytestmark = pytest.mark.skipif(not shutil.which("go", path=PATH), reason="Go is not installed")
+pytestmark = pytest.mark.skipif(
+    subprocess.call([SOURCE / "scripts" / "go-client", "version"], env=for_downloads()) == 3,
+    reason="Go is not installed, or too old")
 
 
 class Operator:

@@ -17,7 +17,8 @@ from tests.suite.counts import Counts
 from tests.suite.header_groups import LARGE_HEADERS, Headers, groups
 from tests.suite.job import ROOT
 
-CLANG = ["clang++-16", "-std=c++20", "-Wno-everything", "-Wthread-safety", "-Werror"]
+CLANG = [sources.llvm_tool("clang++", 16), "-std=c++20", "-Wno-everything", "-Wthread-safety",
+         "-Werror"]
 INCLUDE_FOLDERS = ["-I.", "-Iclient/include", f"-isystem{sources.BUILD}/generated"]
 
 UNGUARDED_ACCESS = """

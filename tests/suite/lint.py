@@ -16,7 +16,9 @@ from tests.suite import sources
 from tests.suite.job import ROOT
 from tests.suite.sources import Source
 
-CLANG_TIDY = ["clang-tidy-22", "--config-file=.clang-tidy", "--quiet", "--warnings-as-errors=*"]
+CLANG_FORMAT = sources.llvm_tool("clang-format", 16)
+CLANG_TIDY = [sources.llvm_tool("clang-tidy", 22), "--config-file=.clang-tidy", "--quiet",
+              "--warnings-as-errors=*"]
 
 
 def sources_that_cover(files: Sequence[str], compiled: Mapping[str, Source]) -> list[str]:
@@ -73,7 +75,7 @@ def main() -> int:
         commands = tidy_commands(sources_that_cover(files, compiled), compiled,
                                  pathlib.Path(scratch))
         if files:
-            commands["clang-format"] = ["clang-format-16", "--dry-run", "-Werror", *files]
+            commands["clang-format"] = [CLANG_FORMAT, "--dry-run", "-Werror", *files]
         counts = sources.run_all(commands, with_source_positions)
     print(counts)
     return 1 if counts.failed else 0

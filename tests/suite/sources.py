@@ -8,6 +8,7 @@ import os
 import pathlib
 import re
 import shlex
+import shutil
 import subprocess
 from collections.abc import Callable, Mapping, Sequence
 
@@ -25,6 +26,11 @@ class Source:
     group: str
     # What decides how the text reads: include folders, macros and the language.
     flags: tuple[str, ...]
+
+
+def llvm_tool(name: str, version: int) -> str:
+    """The version that CI uses, or else the system's."""
+    return shutil.which(f"{name}-{version}") or name
 
 
 def git(*words: str) -> list[str]:

@@ -4,6 +4,7 @@ import io
 import pathlib
 from typing import Any
 
+import pytest
 from selenium import webdriver
 from selenium.webdriver.chrome.service import Service
 from selenium.webdriver.common.action_chains import ActionChains
@@ -47,6 +48,8 @@ return [...document.querySelectorAll("body *:not(svg *)")].filter((e) => {
 class Browser:
     def __init__(self, profile: pathlib.Path) -> None:
         options = webdriver.ChromeOptions()
+        if not pathlib.Path("/usr/bin/chromium").exists():
+            pytest.skip("Debian's Chromium is not installed")
         options.binary_location = "/usr/bin/chromium"
         for flag in (*FLAGS, f"--user-data-dir={profile}"):
             options.add_argument(flag)
