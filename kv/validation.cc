@@ -29,7 +29,7 @@ void CheckIdentity(const WriteIdentity& identity, Role role, Validator& check) {
       return check.Require(!in_session, "a session is opened outside any other");
     case Role::kOnSession:
       check.Require(!identity.is_cluster_wide(),
-                    "a session for all shards cannot be closed or kept alive; let it expire, and "
+                    "a cluster-wide session cannot be closed or kept alive; let it expire, and "
                     "open another");
       return check.Require(in_session, "the command names no session");
     case Role::kData:

@@ -307,10 +307,11 @@ absl::StatusOr<CommandResult> KvStateMachine::ApplyInSession(const Command& comm
     // Only the key's owner can tell that the session is unknown.
     if (role == Role::kData && !Owns(command))
       return CommandResult{.code = ResultCode::kWrongShard};
-    if (cluster_version_ < kVersionWithClusterSessions || !sessions_.IsNew(*identity.session))
-      return CommandResult{.code = WhyUnknown(*identity.session)};
-    sessions_.Open(*identity.session, position, scope.rows, scope.user);
-    session = sessions_.Use(*identity.session, position, identity.acknowledged_below, scope.rows);
+    if (cluster_version_ >= kVersionWithClusterSessions) {
+      session = sessions_.UseOrOpen(*identity.session, position, identity.acknowledged_below,
+                                    scope.rows, scope.user);
+    }
+    if (session == nullptr) return CommandResult{.code = WhyUnknown(*identity.session)};
   }
   if (role == Role::kOnSession) return ApplyToShard(command.operation, {scope, position, session});
   if (budget_.IsSpent()) return CommandResult{.code = ResultCode::kEntryFull};

@@ -154,9 +154,8 @@ absl::StatusOr<bool> TxnSteps::StoreAnswers(std::span<const SessionAnswer> answe
   // A shared commit may be a session's first write here. Registering it may evict another, so the
   // pointers are taken afterwards.
   for (const auto& [place, call] : calls) {
-    const SessionToken& token = *call.identity.session;
-    if (sessions_.IsNew(token)) sessions_.Open(token, position_, scope.rows, user);
-    sessions_.Use(token, position_, /*acknowledged_below=*/0, scope.rows);
+    sessions_.UseOrOpen(*call.identity.session, position_, /*acknowledged_below=*/0, scope.rows,
+                        user);
   }
   for (auto& [place, call] : calls) {
     call.session = sessions_.Use(*call.identity.session, position_,

@@ -30,7 +30,8 @@ struct OpenSession {
   // Addresses the command to the owner of this key; any other shard answers kWrongShard. Empty: the
   // request names its shard. The key is not used otherwise, so it needs no permission.
   std::string key;
-  // Only issues the token, of a cluster-wide session (decision 47).
+  // Issues the token of a cluster-wide session, which each shard registers at its first write there
+  // (decision 47).
   bool all_shards = false;
 
   static constexpr std::string_view kName = "open_session";

@@ -127,6 +127,13 @@ Session* Sessions::Use(const SessionToken& token, uint32_t position, uint64_t ac
   return &*session;
 }
 
+Session* Sessions::UseOrOpen(const SessionToken& token, uint32_t position,
+                             uint64_t acknowledged_below, PendingRows& rows,
+                             std::string_view user) {
+  if (IsNew(token)) Open(token, position, rows, user);
+  return Use(token, position, acknowledged_below, rows);
+}
+
 void Sessions::Close(Session* session, PendingRows& rows) {
   Forget(by_token_.at(session->token_), rows);
 }

@@ -91,8 +91,6 @@ class Sessions {
   // Registers a session, and evicts another if there are too many.
   void Open(const SessionToken& token, uint32_t position, PendingRows& rows,
             std::string_view user = {});
-  // Whether the token is of a cluster-wide session that this shard has certainly never registered.
-  bool IsNew(const SessionToken& token) const;
   // Registers a session of a backup with its answers, unless it is known. kDataLoss when those are
   // malformed.
   absl::Status Adopt(const SessionToken& token, uint32_t position, uint64_t acknowledged_below,
@@ -102,6 +100,10 @@ class Sessions {
   // answers below `acknowledged_below`. Null when unknown or expired.
   Session* Use(const SessionToken& token, uint32_t position, uint64_t acknowledged_below,
                PendingRows& rows);
+  // Like Use, but first registers a cluster-wide session that is new to this shard. That may evict
+  // another session.
+  Session* UseOrOpen(const SessionToken& token, uint32_t position, uint64_t acknowledged_below,
+                     PendingRows& rows, std::string_view user);
   void Close(Session* session, PendingRows& rows);
 
   // Returns the recorded answer, if any. Fails with kDataLoss if its row is gone or malformed.
@@ -119,6 +121,8 @@ class Sessions {
   // From the least to the most recently used. Those that the current entry used are at the end.
   using ByUse = std::list<Session>;
 
+  // Whether the token is of a cluster-wide session that this shard has certainly never registered.
+  bool IsNew(const SessionToken& token) const;
   bool Expired(const Session& session) const;
   void MarkUsed(ByUse::iterator session, uint32_t position, PendingRows& rows);
   void Acknowledge(Session* session, uint64_t below, PendingRows& rows);

@@ -39,6 +39,7 @@ template <typename T>
 struct Applied {
   kv::CommandResult& result;
   uint32_t range_fingerprint;
+  bool all_shards;
 };
 template <typename T>
 struct Served {

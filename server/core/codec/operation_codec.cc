@@ -330,6 +330,7 @@ absl::StatusOr<kv::OpenSession> FromProto(v1::OpenSessionRequest& request, Decod
 }
 void ToProto(Applied<kv::OpenSession> open, v1::PipelineResult* out) {
   out->mutable_open_session()->set_session_token(std::move(open.result.session_token));
+  out->mutable_open_session()->set_all_shards(open.all_shards);
 }
 
 absl::StatusOr<kv::CloseSession> FromProto(v1::CloseSessionRequest&, Decoding&) {
@@ -452,7 +453,7 @@ void EncodeIfOfKind(const AnswerContext& answer, kv::CommandResult& result,
   if constexpr (ClientWrite<T>) {
     if (answer.kind != kKindOf<T>) return;
     const bool is_failure = result.code != kv::ResultCode::kOk && result.code != kAlsoSucceeds<T>;
-    if (!is_failure) ToProto(Applied<T>{result, answer.range_fingerprint}, out);
+    if (!is_failure) ToProto(Applied<T>{result, answer.range_fingerprint, answer.all_shards}, out);
   }
 }
 

@@ -23,8 +23,6 @@ void EncodeWrite(const AnswerContext& answer, node::WriteReply& reply, v1::Pipel
     EncodeError(reply.error, Effect::kWrite, out->mutable_error());
   } else if (!EncodeResponse(answer, reply.result, out)) {
     EncodeFailure(reply.result, out->mutable_error());
-  } else if (answer.all_shards) {
-    out->mutable_open_session()->set_all_shards(true);
   }
 }
 

@@ -12,7 +12,7 @@
 
 namespace flotilla::server {
 
-// `token` is the result of a kv::OpenSession for all shards.
+// `token` is the result of a kv::OpenSession with `all_shards`.
 std::string EncodeClusterWideToken(ClusterId cluster, std::string_view token);
 
 // Decodes either kind of token, and sets `cluster` for a cluster-wide one. Fails with
