@@ -114,7 +114,7 @@ func (c *candidate) ask(ctx context.Context, lease *Lease) (token uint64, err er
 		if answer.GetAcquired() {
 			return answer.FencingToken, nil
 		}
-		if c.held = c.refusal(answer.GetHolder()); !c.waits || c.held.Reason == ErrNotALock {
+		if c.held = c.refusal(answer); !c.waits || c.held.Reason == ErrNotALock {
 			return 0, c.held
 		}
 		if wait > 0 {
@@ -125,7 +125,8 @@ func (c *candidate) ask(ctx context.Context, lease *Lease) (token uint64, err er
 	}
 }
 
-func (c *candidate) refusal(holder *wire.KeyValue) *Error {
+func (c *candidate) refusal(answer *wire.LockResponse) *Error {
+	holder := answer.GetHolder()
 	switch {
 	case holder == nil:
 		return newError(codes.Aborted, ErrLockHeld, "another caller has %q, or waits for it", c.key)
@@ -133,6 +134,10 @@ func (c *candidate) refusal(holder *wire.KeyValue) *Error {
 		return newError(codes.FailedPrecondition, ErrNotALock,
 			"%q is an ordinary key: it has no lease, and stays until it is deleted", c.key)
 	}
-	return newError(codes.Aborted, ErrLockHeld, "%q is held with token %d and value %q",
-		c.key, holder.CreatedVersion, holder.Value)
+	who := "another caller"
+	if answer.HolderUser != "" {
+		who = "user " + answer.HolderUser
+	}
+	return newError(codes.Aborted, ErrLockHeld, "%s holds %q with token %d and value %q",
+		who, c.key, holder.CreatedVersion, holder.Value)
 }
