@@ -130,7 +130,7 @@ func (c *call) run(r *retrier, q *request) (*wire.PipelineResult, *Error) {
 			sessions.drop(c.session)
 			// In a new session, a write that may have been applied could be applied again.
 			mayRetry = c.outcome == NotApplied
-		} else if c.session != nil && err.isSessionFull() {
+		} else if c.session != nil && err.isSessionFull {
 			sessions.suspend(c)
 		}
 		if !mayRetry {

@@ -74,6 +74,8 @@ type Error struct {
 	Message    string
 	RetryAfter time.Duration // the delay that the cluster asks for, if any
 	cause      error
+	// The shard has no room for the session's results, which a few large ones can cause.
+	isSessionFull bool
 }
 
 func (e *Error) Error() string {
@@ -161,16 +163,10 @@ func (e *Error) isResult() bool {
 	return e.Reason == ErrNotANumber || e.Reason == ErrNumberOverflow || e.Reason == ErrValueTooLarge
 }
 
-// isSessionFull reports whether a shard has no room for a session's results, which a few large ones
-// can cause. Only the text tells this from other overload, and all releases keep it.
-func (e *Error) isSessionFull() bool {
-	return e.Reason == ErrOverloaded && strings.Contains(e.Message, "too many unacknowledged writes")
-}
-
 func decodeError(w *wire.Error) *Error {
 	reason := Reason(strings.TrimPrefix(w.Reason.String(), "REASON_"))
 	e := &Error{Code: codes.Code(w.Code), Reason: reason, Outcome: Unknown, Message: w.Message,
-		RetryAfter: duration(uint64(w.RetryAfterMs))}
+		RetryAfter: duration(uint64(w.RetryAfterMs)), isSessionFull: w.SessionFull}
 	switch w.Outcome {
 	case wire.Outcome_OUTCOME_NOT_APPLIED:
 		e.Outcome = NotApplied

@@ -26,6 +26,8 @@ class FlotillaError(Exception):
     retry_after = 0.0
     # The index of the operation that made a batch or transaction fail.
     failed_operation: int | None = None
+    # Whether the session had no room for the result of the write.
+    session_full = False
 
     def __init__(self, message: str, reason: str = "",
                  outcome: Outcome = Outcome.NOT_APPLIED) -> None:
@@ -126,6 +128,7 @@ def from_node(details: Any) -> FlotillaError:
     error = kind(details.message, reason, outcome)
     error.retry_after = details.retry_after_ms / 1000
     error.failed_operation = details.failed_operation
+    error.session_full = details.session_full
     return error
 
 

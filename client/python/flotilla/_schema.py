@@ -31,7 +31,7 @@ MESSAGES = {
     "GetShardMapResponse": "1:cluster_id:uint 3:nodes:Node* 4:restored_from_cluster_id:uint",
     "Node": "2:client_address:string 5:zone:string",
     "Error": "1:code:int 2:reason:uint 3:outcome:uint 4:message:string 5:retry_after_ms:uint "
-             "7:failed_operation:uint?",
+             "7:failed_operation:uint? 8:session_full:bool",
     "google.rpc.Status": "3:details:google.protobuf.Any*",
     "google.protobuf.Any": "1:type_url:string 2:value:bytes",
 

@@ -46,8 +46,8 @@ class WriteId(NamedTuple):
                 "acknowledged_below": self.session.lowest_pending()}
 
     def is_held_up(self, error: FlotillaError) -> bool:
-        """Whether an earlier write keeps the session full. Only the text tells it from overload."""
-        return ("too many unacknowledged" in error.message
+        """Whether an earlier write keeps the session full."""
+        return (error.session_full
                 and self.session.lowest_pending() < self.sequence
                 and now() - self.began > _FULL_SECONDS_MAX)
 

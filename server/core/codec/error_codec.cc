@@ -3,6 +3,7 @@
 #include <string>
 
 #include "flotilla/v1/error.pb.h"
+#include "node/api/errors.h"
 
 namespace flotilla::server {
 namespace {
@@ -139,6 +140,7 @@ void EncodeError(const node::Error& error, Effect effect, v1::Error* out) {
   out->set_reason(ReasonOf(error));
   if (effect == Effect::kWrite) out->set_outcome(OutcomeOf(error.outcome));
   out->set_message(error.message);
+  out->set_session_full(node::IsSessionFull(error));
   const auto wait = std::chrono::ceil<std::chrono::milliseconds>(error.retry_after);
   out->set_retry_after_ms(static_cast<uint32_t>(wait.count()));
   if (error.route.has_value()) EncodeRoute(*error.route, out->mutable_route());

@@ -435,6 +435,7 @@ type Error struct {
 	RetryAfterMs    uint32                 `protobuf:"varint,5,opt,name=retry_after_ms,json=retryAfterMs,proto3" json:"retry_after_ms,omitempty"`
 	Route           *Route                 `protobuf:"bytes,6,opt,name=route,proto3" json:"route,omitempty"`
 	FailedOperation *uint32                `protobuf:"varint,7,opt,name=failed_operation,json=failedOperation,proto3,oneof" json:"failed_operation,omitempty"`
+	SessionFull     bool                   `protobuf:"varint,8,opt,name=session_full,json=sessionFull,proto3" json:"session_full,omitempty"`
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -516,6 +517,13 @@ func (x *Error) GetFailedOperation() uint32 {
 		return *x.FailedOperation
 	}
 	return 0
+}
+
+func (x *Error) GetSessionFull() bool {
+	if x != nil {
+		return x.SessionFull
+	}
+	return false
 }
 
 type RequestHeader struct {
@@ -6453,7 +6461,7 @@ const file_flotilla_go_client_proto_rawDesc = "" +
 	"\bshard_id\x18\x01 \x01(\x04R\ashardId\x12#\n" +
 	"\rshard_version\x18\x02 \x01(\x04R\fshardVersion\x12$\n" +
 	"\x0eleader_node_id\x18\x03 \x01(\x04R\fleaderNodeId\x12%\n" +
-	"\x0eleader_address\x18\x04 \x01(\tR\rleaderAddress\"\xbc\x02\n" +
+	"\x0eleader_address\x18\x04 \x01(\tR\rleaderAddress\"\xdf\x02\n" +
 	"\x05Error\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\x05R\x04code\x122\n" +
 	"\x06reason\x18\x02 \x01(\x0e2\x1a.flotilla.go_client.ReasonR\x06reason\x125\n" +
@@ -6461,7 +6469,8 @@ const file_flotilla_go_client_proto_rawDesc = "" +
 	"\amessage\x18\x04 \x01(\tR\amessage\x12$\n" +
 	"\x0eretry_after_ms\x18\x05 \x01(\rR\fretryAfterMs\x12/\n" +
 	"\x05route\x18\x06 \x01(\v2\x19.flotilla.go_client.RouteR\x05route\x12.\n" +
-	"\x10failed_operation\x18\a \x01(\rH\x00R\x0ffailedOperation\x88\x01\x01B\x13\n" +
+	"\x10failed_operation\x18\a \x01(\rH\x00R\x0ffailedOperation\x88\x01\x01\x12!\n" +
+	"\fsession_full\x18\b \x01(\bR\vsessionFullB\x13\n" +
 	"\x11_failed_operation\"\xeb\x02\n" +
 	"\rRequestHeader\x12\x1a\n" +
 	"\bkeyspace\x18\x01 \x01(\tR\bkeyspace\x12\x19\n" +
