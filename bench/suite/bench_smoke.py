@@ -11,8 +11,7 @@ import statistics
 import subprocess
 import tempfile
 
-from bench.suite import etcd
-from chaos.clusters import processes
+from chaos.clusters import etcd, processes
 from chaos.clusters.local_cluster import LocalCluster, temporary_parent
 from chaos.clusters.node import PROGRAMS, plan
 

@@ -10,9 +10,10 @@ from collections.abc import Iterator
 
 from bench.suite import machine, targets
 from bench.suite.case import Report
-from chaos.clusters import addresses, processes
+from chaos.clusters import processes
 from chaos.clusters.local_cluster import LocalCluster
-from chaos.clusters.node import READY_SECONDS_MAX, plan, with_redis_ports
+from chaos.clusters.node import plan, with_redis_ports
+from chaos.clusters.redis_server import RedisServer
 
 CLIENTS = 256
 KEYS = 100_000
@@ -51,26 +52,8 @@ def flotilla(folder: pathlib.Path) -> Iterator[Server]:
 @contextlib.contextmanager
 def redis(folder: pathlib.Path) -> Iterator[Server]:
     """One Redis that syncs before it answers, and takes no snapshots."""
-    # Debian's redis-server is this same link, in a package that also starts a service.
-    link = folder / "redis-server"
-    link.symlink_to(_program("redis-check-rdb"))
-    host = addresses.LOOPBACK
-    port, = addresses.free_ports(1)
-    log = folder / "redis.log"
-    process = processes.start([link, "--bind", host, "--port", port, "--dir", folder, "--save", "",
-                               "--appendonly", "yes", "--appendfsync", "always"], log)
-    server = Server(host, [port], [process.pid])
-
-    def answers() -> bool:
-        if process.poll() is not None:
-            raise RuntimeError(f"Redis ended with {process.returncode}:\n{processes.tail(log)}")
-        return server.ask("ping") == "PONG"
-
-    try:
-        processes.wait_until(answers, "Redis answers", READY_SECONDS_MAX)
-        yield server
-    finally:
-        processes.stop(process)
+    with RedisServer(folder, "--appendonly", "yes", "--appendfsync", "always") as server:
+        yield Server(server.host, [server.port], [server.process.pid])
 
 
 def redis_version() -> str:

@@ -9,9 +9,8 @@ import subprocess
 import tempfile
 from collections.abc import Iterable, Iterator
 
-from bench.suite import etcd
 from bench.suite.case import Case
-from chaos.clusters import addresses, placement, processes
+from chaos.clusters import addresses, etcd, placement, processes
 from chaos.clusters.local_cluster import LocalCluster, temporary_parent
 from chaos.clusters.node import PROGRAMS, READY_SECONDS_MAX, plan
 

@@ -1,4 +1,4 @@
-"""etcd to measure against: its newest release from the Go modules, else Debian's package.
+"""etcd to measure against and to copy from: its newest release, else Debian's package.
 
 It is kept in ${XDG_CACHE_HOME:-~/.cache}/flotilla and reused; delete that folder for a newer one.
 """
@@ -28,12 +28,20 @@ def cache_folder():
 
 def program():
     """The path of etcd, got first if need be."""
-    path = cache_folder() / "etcd"
+    return _cached("etcd", lambda scratch: _from_go_modules(scratch) or _from_debian(scratch))
+
+
+def debian_program():
+    """An old release, which needs no build."""
+    return _cached("etcd-debian", _from_debian)
+
+
+def _cached(name, get):
+    path = cache_folder() / name
     if not path.exists():
         path.parent.mkdir(parents=True, exist_ok=True)
         with tempfile.TemporaryDirectory(dir=path.parent) as scratch:
-            built = _from_go_modules(scratch) or _from_debian(scratch)
-            os.replace(built, path)
+            os.replace(get(scratch), path)
     return path
 
 
@@ -79,6 +87,7 @@ class EtcdCluster:
         self._client_ports, self._peer_ports = ports[:nodes], ports[nodes:]
         self._host, self._program, self._folder = addresses.LOOPBACK, path, pathlib.Path(folder)
         self._processes = []
+        self.flags = []  # these override the others
 
     @property
     def endpoints(self):
@@ -106,6 +115,14 @@ class EtcdCluster:
         for process in self._processes:
             process.wait()
 
+    def kill(self, number):
+        self._processes[number].kill()
+        self._processes[number].wait()
+
+    def restart(self, number):
+        self._processes[number] = self._start(number)
+        processes.wait_until(self._is_ready, "etcd gets ready", START_SECONDS_MAX)
+
     def leader_endpoint(self):
         """The endpoint whose server says that it leads."""
         for endpoint in self.endpoints:
@@ -123,12 +140,11 @@ class EtcdCluster:
         peers = [f"http://{self._host}:{port}" for port in self._peer_ports]
         client = f"http://{self._host}:{self._client_ports[number]}"
         folder = self._folder / names[number]
-        folder.mkdir(parents=True)
+        folder.mkdir(parents=True, exist_ok=True)
         return processes.start([
             self._program, "--name", names[number], "--data-dir", folder / "data",
             "--listen-client-urls", client, "--advertise-client-urls", client,
             "--listen-peer-urls", peers[number], "--initial-advertise-peer-urls", peers[number],
             "--initial-cluster", ",".join("=".join(pair) for pair in zip(names, peers)),
-            "--initial-cluster-state", "new", "--log-level", "error",
+            "--initial-cluster-state", "new", "--log-level", "error", *self.flags,
         ], folder / "log")
-
