@@ -30,6 +30,7 @@ flotilla_library(cli_commands
     commands/debug_wal_command.cc
     commands/export_command.cc
     commands/health_command.cc
+    commands/hot_keys_command.cc
     commands/import_command.cc
     commands/import_window.cc
     commands/locate_command.cc
@@ -57,6 +58,7 @@ flotilla_library(cli_commands
     io/input.cc
     io/json_values.cc
     io/next_step.cc
+    io/node_calls.cc
     io/output_file.cc
     io/password_prompt.cc
     io/printer.cc
@@ -68,6 +70,7 @@ flotilla_library(cli_commands
     io/text_encoding.cc
     records/byte_source.cc
     records/delimiter.cc
+    records/foreign_data.cc
     records/heading.cc
     records/input_form.cc
     records/json_reader.cc
@@ -120,6 +123,7 @@ flotilla_library(cli_commands
     io/input.h
     io/json_values.h
     io/next_step.h
+    io/node_calls.h
     io/output_file.h
     io/password_prompt.h
     io/printer.h
@@ -132,6 +136,7 @@ flotilla_library(cli_commands
     records/byte_source.h
     records/delimiter.h
     records/export_marks.h
+    records/foreign_data.h
     records/heading.h
     records/input_form.h
     records/json_reader.h
@@ -159,6 +164,61 @@ flotilla_library(cli_commands
     flotilla::storage
     OpenSSL::Crypto)
 
+flotilla_proto(etcd GRPC PROTOS cli/copy/etcd.proto IMPORT_ROOT ${PROJECT_SOURCE_DIR})
+
+flotilla_library(cli_copy
+  SOURCES
+    copy/copier.cc
+    copy/copy_command.cc
+    copy/copy_display.cc
+    copy/copy_state.cc
+    copy/etcd_connection.cc
+    copy/etcd_source.cc
+    copy/flotilla_source.cc
+    copy/flotilla_store.cc
+    copy/follower.cc
+    copy/key_sync.cc
+    copy/redis_connection.cc
+    copy/redis_primaries.cc
+    copy/redis_source.cc
+    copy/resp_reader.cc
+    copy/skipped_keys.cc
+    copy/source_url.cc
+    copy/store.cc
+    copy/switch_commands.cc
+    copy/target_writer.cc
+  HEADERS
+    copy/copier.h
+    copy/copy_command.h
+    copy/copy_display.h
+    copy/copy_state.h
+    copy/etcd_connection.h
+    copy/etcd_source.h
+    copy/flotilla_source.h
+    copy/flotilla_store.h
+    copy/follower.h
+    copy/key_sync.h
+    copy/redis_connection.h
+    copy/redis_primaries.h
+    copy/redis_source.h
+    copy/resp_reader.h
+    copy/skipped_keys.h
+    copy/source_url.h
+    copy/store.h
+    copy/switch_commands.h
+    copy/target_writer.h
+  DEPS
+    absl::flat_hash_set
+    flotilla::backup
+    flotilla::cli_commands
+  PRIVATE_DEPS
+    absl::strings
+    absl::time
+    flotilla::base_tls
+    flotilla::proto_cluster_service
+    flotilla::proto_etcd
+    OpenSSL::SSL)
+
 # The parser of the command line, apart from main so that tests can run it.
 flotilla_library(cli
   SOURCES
@@ -167,6 +227,7 @@ flotilla_library(cli
     command_line.cc
     command_tree.cc
     coordination_options.cc
+    copy_options.cc
     data_options.cc
     examples.cc
     help.cc
@@ -183,6 +244,7 @@ flotilla_library(cli
     suggestions.h
   DEPS
     flotilla::cli_commands
+    flotilla::cli_copy
   PRIVATE_DEPS
     absl::strings)
 # It runs once, and CLI11's templates take three times as long to compile with optimisation.

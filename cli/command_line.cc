@@ -72,6 +72,7 @@ CommandLine::CommandLine(Context& context, std::vector<std::string> args)
   AddDataCommands(*this);
   AddCoordination(*this);
   AddTransfers();
+  AddCopy(*this, kTransfers);
   AddCluster();
   AddNodes();
   AddShards();
@@ -259,8 +260,17 @@ void CommandLine::AddShards() {
   OnRun(AddAdminCommand(*shard, "list", "List the shards with their slots, replicas and load"),
         RunShardList, std::make_shared<ShardListArguments>());
 
+  auto hot = std::make_shared<ShardHotKeysArguments>();
+  CLI::App* command = AddAdminCommand(*shard, "hot-keys", "List the keys with the most requests");
+  AddNumber(*command, "shard", hot->shard, "The shard's id (default: all)", {.min = 1});
+  AddNumber(*command, "--limit", hot->limit, "List this many keys, up to 100 (default: 10)",
+            {.min = 1, .max = 100});
+  command->footer(
+      "The rates are estimates for the last seconds. You see only the keys that you may read.");
+  OnRun(command, RunShardHotKeys, hot);
+
   auto split = std::make_shared<ShardSplitArguments>();
-  CLI::App* command = AddAdminCommand(*shard, "split", "Split a shard in two");
+  command = AddAdminCommand(*shard, "split", "Split a shard in two");
   const auto add_number = [](CLI::App* to, const char* name, uint64_t& number, const char* text) {
     return AddNumber(*to, name, number, text)->required();
   };

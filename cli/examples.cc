@@ -48,6 +48,10 @@ constexpr Example kDataExamples[] = {
     {"import", "flotilla import users.csv --key-column id --value-column email"},
     {"export", "flotilla export users.jsonl --prefix user/"},
     {"export", "flotilla export all.jsonl --snapshot", "All keys as they were at one moment"},
+    {"copy", "flotilla copy --from redis://cache:6379/0", "Copy a Redis database once"},
+    {"copy", "flotilla copy --from etcd://etcd1,etcd2 --prefix app/ --follow"},
+    {"copy", "flotilla copy --prefix app/ --finish", "Switch, after the writers have stopped"},
+    {"copy", "flotilla copy --from flotilla://blue1 --verify"},
     {"help", "flotilla help shard split"},
     {"version", "flotilla version"},
 };
@@ -88,6 +92,7 @@ constexpr Example kClusterExamples[] = {
     {"node serve", "flotilla node serve 4"},
     {"node remove", "flotilla node remove 4 --dry-run"},
     {"shard list", "flotilla shard list"},
+    {"shard hot-keys", "flotilla shard hot-keys 1 --limit 5"},
     {"shard split", "flotilla shard split 1 --at 512"},
     {"shard scrub", "flotilla shard scrub"},
     {"shard transfer", "flotilla shard transfer 1 3", "Let node 3 lead shard 1"},

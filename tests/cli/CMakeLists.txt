@@ -19,3 +19,13 @@ flotilla_test(cli
   DEPS
     flotilla::cli
     flotilla::testing)
+
+flotilla_test(copy
+  SOURCES
+    copy/copier_test.cc
+    copy/fake_stores.h
+    copy/follower_test.cc
+    copy/parsing_test.cc
+  DEPS
+    flotilla::cli_copy
+    flotilla::testing)

@@ -69,14 +69,15 @@ ROOMS = {
         "process": "process/logging",
         "network/rpc": "core/access core/rpc",
         "network/sockets": "config core/codec core/rpc network/rpc",
+        "network/otlp": "config core/gateway network/rpc process",
         "network/peer": "core/codec core/rpc network/rpc network/sockets",
         "network/http": "core/access core/http network/sockets process process/logging",
         "network/console": "config core/codec core/gateway core/grpc core/http core/rest core/rpc "
-                           "network/peer network/rpc network/sockets",
+                           "core/watch network/peer network/rpc network/sockets",
         "network": "core/access core/codec core/grpc core/redis core/rpc network/peer "
                    "network/sockets",
         ".": "config core core/grpc core/rest network network/console network/http network/peer "
-             "network/rpc network/sockets process process/logging",
+             "network/otlp network/rpc network/sockets process process/logging",
     },
     "client": {
         "calls": "",
@@ -88,7 +89,7 @@ ROOMS = {
         "wire": "routing",
         "shell/handles": "calls coordination",
         "shell": ". admin calls routing wire coordination shell/handles",
-        "shell/transact": "calls shell",
+        "shell/transact": "calls shell/handles shell",
         "shell/fake": "calls coordination shell/handles shell",
         "examples": "",
     },
@@ -100,7 +101,8 @@ ROOMS = {
         "backup": "io",
         "bundle": "io commands",
         "coordination": "io",
-        ".": "io backup bundle commands coordination",
+        "copy": "io coordination",
+        ".": "io backup bundle commands coordination copy",
     },
 }
 

@@ -1,0 +1,115 @@
+// Decides which keys to compare next: it scans the source, then the target, and in between follows
+// the source's changes (decision 48). It does I/O only through store.h.
+#ifndef FLOTILLA_CLI_COPY_COPIER_H_
+#define FLOTILLA_CLI_COPY_COPIER_H_
+
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "cli/copy/key_sync.h"
+#include "cli/copy/skipped_keys.h"
+#include "cli/copy/store.h"
+
+namespace flotilla::cli::copy {
+
+// The numbers are stored in checkpoints.
+enum class Phase : uint8_t {
+  kCheckLoss = 0,   // counts the keys that a restarted source lacks, and writes nothing
+  kScanSource = 1,  // finds new and changed keys
+  kScanTarget = 2,  // finds deleted keys
+  kScanned = 3,
+};
+
+// A copier can continue from any earlier checkpoint.
+struct Checkpoint {
+  std::string position{};  // the changes up to here are applied; empty for a new copy
+  Phase phase = Phase::kScanSource;
+  std::string cursor{};
+  uint64_t scanned_keys = 0;  // of the source, before the cursor
+  bool must_scan_target = false;
+  // The target has every change that the source acknowledged before this time. 0: not yet.
+  int64_t complete_unix_ms = 0;
+  std::optional<ReasonsByKey> skipped = ReasonsByKey();  // nullopt: too many to store
+};
+
+struct CopierOptions {
+  Allowed allowed{};
+  bool follow = false;
+  bool force = false;  // accepts a source that has been replaced or has lost its keys
+  // `finding` is "skipped" or "different".
+  std::function<void(std::string_view finding, const std::string& key, const std::string& why)>
+      on_key;
+  std::function<void(std::string_view text)> on_note;
+};
+
+struct Totals {
+  uint64_t scanned = 0;  // in the latest scan of the source
+  uint64_t written = 0;
+  uint64_t deleted = 0;
+  uint64_t different = 0;
+};
+
+class Copier {
+ public:
+  Copier(const Sides& sides, CopierOptions options, Checkpoint from);
+
+  // Does a bounded amount of work, and may be repeated after an error. When following, the first
+  // successful step only subscribes. kFailedPrecondition: going on could destroy data.
+  absl::Status Step();
+
+  // A comparison holds back the keys that differ, since their changes may be on the way.
+  bool has_unconfirmed() const { return !unconfirmed_.empty(); }
+  // Compares those keys again. The last time, it reports the ones that still differ.
+  absl::Status Recheck(bool is_last);
+
+  Checkpoint checkpoint() const;
+  Phase phase() const { return state_.phase; }
+  int64_t complete_unix_ms() const { return state_.complete_unix_ms; }
+  bool IsCompleteAt(MonoTime time) const { return complete_at_ >= time; }
+  const Totals& totals() const { return totals_; }
+  // By reason, and with the source's omissions that the user did not ask for.
+  CountsByReason CountSkipped() const;
+
+ private:
+  struct Batch {
+    std::vector<std::string> keys;
+    std::string next;  // the cursor or position after them
+    std::optional<MonoTime> complete_at{};
+    size_t done = 0;
+  };
+
+  absl::Status Subscribe();
+  absl::Status Poll();
+  absl::Status ApplyChanges();
+  absl::Status Scan();
+  absl::Status FetchPage();
+  absl::Status FinishPhase();
+  void Enter(Phase phase);
+  absl::Status Advance(Batch& batch, Millis tolerance, bool is_scan);
+  void ReportDifference(const std::string& key, const std::string& why);
+
+  const Sides sides_;
+  const CopierOptions options_;
+  KeySync sync_;
+  Checkpoint state_;
+  SkippedKeys skipped_;
+  Totals totals_;
+  std::optional<Batch> page_;
+  std::optional<Batch> changes_;
+  std::optional<MonoTime> scanning_since_;  // without a look at the changes
+  MonoTime phase_began_;
+  std::optional<MonoTime> complete_at_;
+  // What the current scan of the target has seen.
+  uint64_t target_keys_ = 0;
+  uint64_t absent_keys_ = 0;
+  std::vector<std::string> unconfirmed_;
+  size_t unconfirmed_bytes_ = 0;
+};
+
+}  // namespace flotilla::cli::copy
+
+#endif  // FLOTILLA_CLI_COPY_COPIER_H_

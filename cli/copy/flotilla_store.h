@@ -1,0 +1,44 @@
+// Reads a Flotilla cluster, as either side of a copy.
+#ifndef FLOTILLA_CLI_COPY_FLOTILLA_STORE_H_
+#define FLOTILLA_CLI_COPY_FLOTILLA_STORE_H_
+
+#include <cstddef>
+#include <string>
+#include <vector>
+
+#include "cli/copy/store.h"
+#include "flotilla/kv_client.h"
+
+namespace flotilla::cli::copy {
+
+// Converts an error of the client. Those that are worth a retry become kUnavailable.
+absl::Status ClusterError(const Status& status);
+
+class FlotillaStore final : public Store {
+ public:
+  // The references outlive the store.
+  FlotillaStore(KvClient& client, const std::string& prefix, const Clock& clock)
+      : client_(client), range_(KeyRange::Prefix(prefix)), clock_(clock) {}
+
+  absl::StatusOr<KeyPage> List(const std::string& cursor) override;
+  absl::StatusOr<std::vector<Item>> Read(Keys keys) override;
+  absl::StatusOr<FieldPage> ReadFields(const std::string& key, const std::string& cursor,
+                                       size_t count) override;
+
+ private:
+  absl::StatusOr<BatchGetResult> GetLeading(Keys keys);
+  // Requests the TTL, and unless `count` is 0 a page of fields.
+  Future<StatusOr<RedisResult>> AskDetails(const std::string& key, const std::string& cursor,
+                                           size_t count);
+  // Returns false if the key has changed its type or lost its TTL since it was read.
+  absl::StatusOr<bool> AddDetails(StatusOr<RedisResult> details, Item& item) const;
+
+  KvClient& client_;
+  const KeyRange range_;
+  const Clock& clock_;
+  size_t read_keys_ = 8;
+};
+
+}  // namespace flotilla::cli::copy
+
+#endif  // FLOTILLA_CLI_COPY_FLOTILLA_STORE_H_

@@ -1,0 +1,160 @@
+#include "cli/copy/follower.h"
+
+#include <random>
+#include <utility>
+
+#include "backup/hint.h"
+#include "base/status_macros.h"
+#include "cli/copy/flotilla_store.h"
+#include "cli/io/context.h"
+
+namespace flotilla::cli::copy {
+
+namespace {
+
+constexpr Millis kSaveInterval{250};
+
+absl::Status RefuseTarget(const std::string& why, const std::string& hint) {
+  return backup::WithHint(absl::FailedPreconditionError(why), hint);
+}
+
+}  // namespace
+
+Follower::Follower(KvClient& target, const Clock& clock, Options options)
+    : target_(target),
+      clock_(clock),
+      options_(std::move(options)),
+      keys_(options_.prefix),
+      run_(std::random_device()()) {}
+
+Follower::~Follower() {
+  // If this fails, the lock expires.
+  if (lock_.has_value()) (void)lock_->Unlock({.timeout = Millis(1000)});
+}
+
+absl::StatusOr<Checkpoint> Follower::Begin() {
+  FLOTILLA_ASSIGN_OR_RETURN(StoredCopy stored, LoadCopy(target_, keys_));
+  if (stored.is_running) options_.on_note("waiting for the lock of another copier");
+  FLOTILLA_RETURN_IF_ERROR(Lock());
+  FLOTILLA_ASSIGN_OR_RETURN(stored, LoadCopy(target_, keys_));
+  if (stored.state.has_value() && stored.state->is_finished) {
+    return RefuseTarget(
+        "this copy is finished, and following again would undo the writes since then",
+        "to begin a new copy, first delete the key " + Quoted(keys_.state));
+  }
+  FLOTILLA_RETURN_IF_ERROR(CheckOtherCopies());
+  first_version_ = stored.version;
+  is_established_ = stored.state.has_value();
+  if (is_established_) {
+    options_.on_note("resuming the copy from " + stored.state->source);
+    return std::move(stored.state->checkpoint);
+  }
+  FLOTILLA_ASSIGN_OR_RETURN(const bool has_keys, HasKeys());
+  if (has_keys && !options_.may_replace) {
+    return RefuseTarget(
+        "the target already has keys, which --follow would overwrite or delete",
+        "choose a --prefix that the target does not use, or add --overwrite --delete");
+  }
+  return Checkpoint{.must_scan_target = has_keys};
+}
+
+absl::Status Follower::Lock() {
+  lock_.reset();
+  saved_at_.reset();
+  auto lock = target_.Lock(
+      keys_.lock, {.ttl = kCopyLockTtl, .wait = kCopyLockTtl * 3 / 2, .value = options_.source});
+  // After an outage, the holder may be this copier's own former lease.
+  if (lock.status().reason() == reason::kLockHeld && !is_established_) {
+    return RefuseTarget("another copier is writing these keys", "see flotilla copy --status");
+  }
+  if (!lock.ok()) return ClusterError(lock.status());
+  lock_.emplace(*std::move(lock));
+  return absl::OkStatus();
+}
+
+// Of two copiers that start together, at least one sees the other's lock.
+absl::Status Follower::CheckOtherCopies() {
+  for (auto& entry : target_.Scan(KeyRange::Prefix(kStatePrefix))) {
+    if (!entry.ok()) return ClusterError(entry.status());
+    const std::string other = entry->key.substr(entry->key.find('/') + 1);
+    if (other.starts_with(options_.prefix) == options_.prefix.starts_with(other)) continue;
+    const absl::StatusOr<CopyState> state = DecodeState(entry->value);
+    if (state.ok() && state->is_finished) continue;
+    return RefuseTarget("the unfinished copy of the prefix " + Quoted(other) + " overlaps this one",
+                        "use the same --prefix to resume it, or finish it first");
+  }
+  return absl::OkStatus();
+}
+
+absl::StatusOr<bool> Follower::HasKeys() {
+  for (auto& entry : target_.Scan(KeyRange::Prefix(options_.prefix), {.keys_only = true})) {
+    if (!entry.ok()) return ClusterError(entry.status());
+    if (!entry->key.starts_with(kStatePrefix)) return true;
+  }
+  return false;
+}
+
+absl::Status Follower::Step(Copier& copier) {
+  if (time_left() <= Millis(0)) {
+    FLOTILLA_RETURN_IF_ERROR(LoadOwn().status());
+    return is_finished_ ? absl::OkStatus() : Lock();
+  }
+  // A source that has never answered leaves no state behind.
+  if (!is_established_ && copier.checkpoint().position.empty()) return copier.Step();
+  if (!saved_at_.has_value() || clock_.Now() - *saved_at_ >= kSaveInterval || HasCaughtUp(copier)) {
+    FLOTILLA_RETURN_IF_ERROR(Save(copier));
+    if (is_finished_) return absl::OkStatus();
+  }
+  absl::Status status = copier.Step();
+  error_ = StdView(status.message());
+  return status;
+}
+
+absl::StatusOr<StoredCopy> Follower::LoadOwn() {
+  FLOTILLA_ASSIGN_OR_RETURN(StoredCopy stored, LoadCopy(target_, keys_));
+  const std::optional<CopyState>& state = stored.state;
+  is_finished_ = state.has_value() && state->is_finished;
+  const bool is_own = state.has_value() && state->run == run_ && state->update >= updates_;
+  if (is_finished_ || is_own || (updates_ == 0 && stored.version == first_version_)) return stored;
+  return RefuseTarget("another copier has taken over, or the copy's state was deleted or restored",
+                      "see flotilla copy --status");
+}
+
+bool Follower::HasCaughtUp(const Copier& copier) const {
+  return request_ != 0 && copier.phase() == Phase::kScanned &&
+         copier.IsCompleteAt(request_seen_at_);
+}
+
+absl::Status Follower::Save(const Copier& copier) {
+  FLOTILLA_ASSIGN_OR_RETURN(const StoredCopy stored, LoadOwn());
+  if (is_finished_) return absl::OkStatus();
+  const uint64_t request = stored.request.has_value() ? stored.request->created_version : 0;
+  if (std::exchange(request_, request) != request) request_seen_at_ = clock_.Now();
+  CopyState state{.source = options_.source,
+                  .checkpoint = copier.checkpoint(),
+                  .skipped = copier.CountSkipped(),
+                  .error = error_,
+                  .run = run_,
+                  .update = updates_ + 1};
+  Transaction update;
+  update.If(lock_->Fence()).If(Condition::Version(keys_.state, Relation::kEqual, stored.version));
+  if (HasCaughtUp(copier)) {
+    // After a request has been withdrawn, the writers may have gone back to the source.
+    update.If(Condition::CreatedVersionIs(keys_.request, request));
+    state.answered_request = request;
+    state.is_finished =
+        state.skipped.empty() || options_.allow_skipped || stored.request->value == kAllowSkipped;
+  }
+  const auto result = target_.Txn(update.Then(Mutation::Put(keys_.state, EncodeState(state))));
+  saved_at_.reset();
+  if (!result.ok()) return ClusterError(result.status());
+  if (!result->conditions_held)
+    return absl::AbortedError("the copy's state changed while it was saved");
+  ++updates_;
+  saved_at_ = clock_.Now();
+  is_established_ = true;
+  is_finished_ = state.is_finished;
+  return absl::OkStatus();
+}
+
+}  // namespace flotilla::cli::copy

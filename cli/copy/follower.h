@@ -1,0 +1,72 @@
+// Runs a copier under the copy's lock, saves its checkpoints, and ends it on request.
+#ifndef FLOTILLA_CLI_COPY_FOLLOWER_H_
+#define FLOTILLA_CLI_COPY_FOLLOWER_H_
+
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "cli/copy/copier.h"
+#include "cli/copy/copy_state.h"
+#include "flotilla/kv_client.h"
+
+namespace flotilla::cli::copy {
+
+class Follower {
+ public:
+  struct Options {
+    std::string source;  // its name
+    std::string prefix;
+    bool may_replace = false;  // a new copy may begin on existing keys
+    bool allow_skipped = false;
+    std::function<void(std::string_view text)> on_note;
+  };
+
+  // The references outlive the follower.
+  Follower(KvClient& target, const Clock& clock, Options options);
+  ~Follower();
+  Follower(const Follower&) = delete;
+  Follower& operator=(const Follower&) = delete;
+
+  // Takes the lock, and returns where to continue. kFailedPrecondition: the copy is finished, or
+  // the keys belong to another copier or to the target's users.
+  absl::StatusOr<Checkpoint> Begin();
+  // Runs one step of the copier. It may be repeated after an error, except kFailedPrecondition.
+  absl::Status Step(Copier& copier);
+  absl::Status Save(const Copier& copier);
+
+  // A write with this timeout ends before another copier can begin.
+  Millis time_left() const { return lock_.has_value() ? lock_->lease().TimeLeft() : Millis(0); }
+  // Whether the target has a state for this copy.
+  bool is_established() const { return is_established_; }
+  bool is_finished() const { return is_finished_; }
+
+ private:
+  absl::Status Lock();
+  absl::Status CheckOtherCopies();
+  absl::StatusOr<bool> HasKeys();
+  // Fails if somebody else has changed the state, except to finish the copy.
+  absl::StatusOr<StoredCopy> LoadOwn();
+  bool HasCaughtUp(const Copier& copier) const;
+
+  KvClient& target_;
+  const Clock& clock_;
+  const Options options_;
+  const StateKeys keys_;
+  const uint64_t run_;
+  std::optional<HeldLock> lock_;
+  uint64_t first_version_ = 0;        // of the state that this run began with
+  uint64_t updates_ = 0;              // that are known to have succeeded
+  std::optional<MonoTime> saved_at_;  // unset: the state must be saved before the next write
+  std::string error_;
+  uint64_t request_ = 0;  // the token of the request to finish, if there is one
+  MonoTime request_seen_at_;
+  bool is_established_ = false;
+  bool is_finished_ = false;
+};
+
+}  // namespace flotilla::cli::copy
+
+#endif  // FLOTILLA_CLI_COPY_FOLLOWER_H_

@@ -1,0 +1,121 @@
+#include "cli/copy/key_sync.h"
+
+#include <algorithm>
+#include <iterator>
+#include <utility>
+
+#include "absl/hash/hash.h"
+#include "base/status_macros.h"
+
+namespace flotilla::cli::copy {
+
+namespace {
+
+struct Measured {
+  uint64_t digest = 0;  // of a hash's fields, in any order
+  bool fits = true;
+};
+
+absl::StatusOr<Measured> Measure(Store& store, const std::string& key, const Item& item,
+                                 const kv::Limits& limits) {
+  Measured measured;
+  if (item.kind == Item::Kind::kString) {
+    measured.fits = item.value.size() <= limits.max_value_bytes &&
+                    key.size() + item.value.size() <= limits.max_command_bytes;
+    return measured;
+  }
+  // The commands that write a hash name its temporary key three times, and a TTL.
+  const size_t overhead = 3 * key.size() + 128;
+  const auto add = [&](const std::string& name, const std::string& value) {
+    measured.digest += absl::HashOf(name, value);
+    measured.fits &= std::max(name.size(), value.size()) <= limits.max_value_bytes &&
+                     overhead + name.size() + value.size() <= limits.max_command_bytes;
+    return absl::OkStatus();
+  };
+  FLOTILLA_RETURN_IF_ERROR(ForEachField(store, key, item, add));
+  return measured;
+}
+
+bool ExpireTogether(const Item& a, const Item& b, Millis tolerance) {
+  if (!a.expiry.has_value() || !b.expiry.has_value()) return a.expiry == b.expiry;
+  return std::chrono::abs(*a.expiry - *b.expiry) <= tolerance;
+}
+
+}  // namespace
+
+absl::StatusOr<std::vector<KeyResult>> KeySync::Run(Keys keys, Millis tolerance) {
+  auto results = Start(keys.first(std::min(keys.size(), batch_keys_)), tolerance);
+  // A write that stayed in flight after an error could overtake its repetition.
+  if (absl::Status flushed = sides_.writer.Flush(); !flushed.ok()) results = std::move(flushed);
+  batch_keys_ = std::min(1 + (results.ok() ? batch_keys_ * 5 / 4 : batch_keys_ / 4), kMaxBatchKeys);
+  return results;
+}
+
+bool KeySync::IsValidKey(const std::string& key) const {
+  return !key.empty() && key.size() <= sides_.limits.max_key_bytes;
+}
+
+absl::StatusOr<std::vector<KeyResult>> KeySync::Start(Keys keys, Millis tolerance) {
+  std::vector<std::string> valid;
+  std::ranges::copy_if(keys, std::back_inserter(valid),
+                       [this](const std::string& key) { return IsValidKey(key); });
+  ItemReader source(sides_.source, keys);
+  ItemReader target(sides_.target, valid);
+  // The caller has progress to report and changes to fetch.
+  const MonoTime end = sides_.clock.Now() + std::chrono::seconds(2);
+  std::vector<KeyResult> results;
+  for (const std::string& key : keys) {
+    FLOTILLA_ASSIGN_OR_RETURN(Item wanted, source.Next());
+    KeyResult& result = results.emplace_back();
+    if (IsValidKey(key)) {
+      FLOTILLA_ASSIGN_OR_RETURN(const Item found, target.Next());
+      FLOTILLA_ASSIGN_OR_RETURN(result, Sync(key, std::move(wanted), found, tolerance));
+    } else if (wanted.kind != Item::Kind::kAbsent) {
+      result.skipped = key.empty() ? "empty key" : "key too long";
+    }
+    if (results.size() % 64 == 0 && sides_.clock.Now() > end) break;
+  }
+  return results;
+}
+
+absl::StatusOr<KeyResult> KeySync::Sync(const std::string& key, Item wanted, const Item& found,
+                                        Millis tolerance) {
+  FLOTILLA_ASSIGN_OR_RETURN(std::string difference, Compare(key, wanted, found, tolerance));
+  KeyResult result;
+  if (wanted.kind == Item::Kind::kUnsupported) result.skipped = wanted.value;
+  if (difference.empty()) return result;
+  const bool may_write = found.kind == Item::Kind::kAbsent ? allowed_.create : allowed_.overwrite;
+  const auto is_ending = [&](const Item& item) {
+    return !item.has_data() ||
+           (item.expiry.has_value() && TimeUntil(sides_.clock, *item.expiry) <= tolerance);
+  };
+  if (wanted.has_data() && may_write) {
+    FLOTILLA_RETURN_IF_ERROR(sides_.writer.Put(key, std::move(wanted), sides_.source));
+    result.action = KeyResult::Action::kWritten;
+  } else if (!wanted.has_data() && allowed_.remove) {
+    FLOTILLA_RETURN_IF_ERROR(sides_.writer.Delete(key));
+    result.action = KeyResult::Action::kDeleted;
+  } else if (!is_ending(wanted) || !is_ending(found)) {
+    result.difference = std::move(difference);
+  }
+  return result;
+}
+
+absl::StatusOr<std::string> KeySync::Compare(const std::string& key, Item& wanted,
+                                             const Item& found, Millis tolerance) {
+  FLOTILLA_ASSIGN_OR_RETURN(const Measured ours,
+                            Measure(sides_.source, key, wanted, sides_.limits));
+  if (!ours.fits) wanted = Item::Unsupported(kLargeValueReason);
+  // The target's own locks and leased keys are no copies, so they stay.
+  if (!wanted.has_data()) return found.has_data() ? "only in the target" : "";
+  if (found.kind == Item::Kind::kAbsent) return "missing in the target";
+  if (!found.has_data()) return "leased in the target";
+  if ((wanted.kind == Item::Kind::kString) != (found.kind == Item::Kind::kString)) return "type";
+  if (wanted.value != found.value) return "value";
+  if (!ExpireTogether(wanted, found, tolerance)) return "TTL";
+  FLOTILLA_ASSIGN_OR_RETURN(const Measured theirs,
+                            Measure(sides_.target, key, found, sides_.limits));
+  return ours.digest == theirs.digest ? "" : "fields";
+}
+
+}  // namespace flotilla::cli::copy

@@ -1,0 +1,356 @@
+#include "cli/copy/redis_source.h"
+
+#include <algorithm>
+#include <thread>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
+#include "backup/hint.h"
+#include "base/decimal.h"
+#include "base/status_macros.h"
+#include "cli/copy/redis_primaries.h"
+
+namespace flotilla::cli::copy {
+
+namespace {
+
+constexpr size_t kRedisReadKeys = 1000;
+// A hash of up to this size in Redis's memory is read at once, and so atomically.
+constexpr size_t kSmallHashBytes = 256 << 10;
+
+std::string PatternOf(std::string_view prefix) {
+  std::string pattern;
+  for (const char c : prefix) pattern.append({'\\', c});
+  return pattern + "*";
+}
+
+// Finds a number in a line such as "db0:keys=5,expires=0".
+uint64_t NumberAfter(std::string_view line, std::string_view label) {
+  const size_t start = line.find(label);
+  if (start == std::string_view::npos) return 0;
+  line.remove_prefix(start + label.size());
+  return ParseNumber<uint64_t>(line.substr(0, line.find(','))).value_or(0);
+}
+
+class RedisSource final : public Source {
+ public:
+  RedisSource(SourceOptions options, const Clock& clock)
+      : options_(std::move(options)),
+        clock_(clock),
+        database_(absl::StrCat("db", options_.url.database.value_or(0), ":")) {}
+
+  absl::StatusOr<KeyPage> List(const std::string& cursor) override {
+    FLOTILLA_RETURN_IF_ERROR(Connect());
+    return CloseOnError(ScanPage(cursor));
+  }
+
+  absl::StatusOr<std::vector<Item>> Read(Keys keys) override {
+    FLOTILLA_ASSIGN_OR_RETURN(std::vector<Item> items,
+                              Classify(keys.first(std::min(keys.size(), kRedisReadKeys))));
+    FLOTILLA_RETURN_IF_ERROR(LimitSizes(keys, items));
+    FLOTILLA_RETURN_IF_ERROR(Fetch(keys, items));
+    return items;
+  }
+
+  absl::StatusOr<FieldPage> ReadFields(const std::string& key, const std::string& cursor,
+                                       size_t count) override {
+    const std::string from = cursor.empty() ? "0" : cursor;
+    const std::string most = std::to_string(count);
+    const Requests requests = {{key, {"HSCAN", key, from, "COUNT", most}}, {key, {"PTTL", key}}};
+    FLOTILLA_ASSIGN_OR_RETURN(std::vector<Reply> replies, Run(requests));
+    return ToFieldPage(replies[1], std::move(replies[0]));
+  }
+
+  absl::StatusOr<std::vector<std::string>> FindAbsent(Keys keys) override {
+    FLOTILLA_ASSIGN_OR_RETURN(const std::vector<Item> items, Classify(keys));
+    std::vector<std::string> absent;
+    for (size_t i = 0; i < keys.size(); ++i) {
+      if (items[i].kind == Item::Kind::kAbsent) absent.push_back(keys[i]);
+    }
+    return absent;
+  }
+
+  // Redis keeps no history, so a position only identifies the database and the server processes.
+  absl::StatusOr<Subscribed> Subscribe(const std::string& position) override {
+    Close();
+    is_following_ = true;
+    identity_.clear();
+    FLOTILLA_RETURN_IF_ERROR(Connect());
+    for (const RedisPrimaries::Node& node : primaries_->nodes()) {
+      FLOTILLA_ASSIGN_OR_RETURN(auto feed, CloseOnError(OpenFeed(node.member.endpoint)));
+      feeds_.push_back(std::move(feed));
+    }
+    FLOTILLA_ASSIGN_OR_RETURN(swaps_, CloseOnError(CountSwaps()));
+    if (position.empty() || position == identity_)
+      return Subscribed{Continuity::kMissed, identity_};
+    const bool is_same_database = position.starts_with(database_);
+    return Subscribed{is_same_database ? Continuity::kRestarted : Continuity::kReplaced, identity_};
+  }
+
+  bool subscribed() const override { return !feeds_.empty(); }
+
+  absl::StatusOr<Changes> Poll(Millis wait) override {
+    if (unanswered_pings_ == 0) std::this_thread::sleep_for(pinged_at_ + wait - clock_.Now());
+    return CloseOnError(Collect());
+  }
+
+  std::vector<Omission> omissions() const override { return omissions_; }
+
+ private:
+  using Requests = std::vector<RedisPrimaries::Request>;
+
+  absl::Status Connect() {
+    if (primaries_.has_value()) return absl::OkStatus();
+    std::vector<std::string> seeds = options_.url.endpoints;
+    seeds.insert(seeds.end(), discovered_.begin(), discovered_.end());
+    absl::Status failed;
+    for (const std::string& seed : seeds) {
+      const absl::Status status = ConnectThrough(seed);
+      if (status.ok()) return absl::OkStatus();
+      Close();
+      failed.Update(status);
+    }
+    return failed;
+  }
+
+  absl::Status ConnectThrough(const std::string& seed) {
+    FLOTILLA_ASSIGN_OR_RETURN(primaries_, RedisPrimaries::Discover(seed, options_));
+    FLOTILLA_RETURN_IF_ERROR(Inspect());
+    const std::string identity = database_ + primaries_->run_ids();
+    if (identity_.empty()) identity_ = identity;
+    if (identity != identity_) return absl::DataLossError("Redis has restarted or failed over");
+    discovered_.clear();
+    for (const RedisPrimaries::Node& node : primaries_->nodes()) {
+      if (node.member.endpoint != seed) discovered_.push_back(node.member.endpoint);
+    }
+    return absl::OkStatus();
+  }
+
+  void Close() {
+    // The next connection would not notice the slots that have moved so far.
+    if (primaries_.has_value() && !discovered_.empty()) has_left_cluster_ = true;
+    primaries_.reset();
+    feeds_.clear();
+    unanswered_pings_ = 0;
+  }
+
+  template <typename T>
+  absl::StatusOr<T> CloseOnError(absl::StatusOr<T> result) {
+    if (!result.ok()) Close();
+    return result;
+  }
+
+  absl::StatusOr<std::vector<Reply>> Run(const Requests& requests) {
+    FLOTILLA_RETURN_IF_ERROR(Connect());
+    return CloseOnError(primaries_->Run(requests));
+  }
+
+  // Checks the servers' roles, and notes what they hold besides the keys that can be listed.
+  absl::Status Inspect() {
+    std::vector<Omission> found;
+    for (const RedisPrimaries::Node& node : primaries_->nodes()) {
+      FLOTILLA_ASSIGN_OR_RETURN(const Reply info, node.connection->Call({"INFO"}));
+      // A replica cannot say how far behind it is.
+      if (InfoField(info.text, "role") != "master" &&
+          (is_following_ || InfoField(info.text, "master_link_status") != "up")) {
+        return backup::WithHint(
+            absl::UnavailableError("Redis at " + node.member.endpoint + " is not a primary"),
+            "name the primary in --from, or all servers with commas");
+      }
+      for (const absl::string_view line : absl::StrSplit(info.text, "\r\n")) {
+        if (StdView(line).starts_with("db")) NoteDatabase(StdView(line), found);
+      }
+    }
+    std::erase_if(found, [](const Omission& omission) { return omission.keys == 0; });
+    omissions_ = std::move(found);
+    return absl::OkStatus();
+  }
+
+  void NoteDatabase(std::string_view line, std::vector<Omission>& found) const {
+    if (line.starts_with(database_)) {
+      found.push_back({"TTLs of hash fields", NumberAfter(line, "subexpiry=")});
+      return;
+    }
+    found.push_back({"in database " + std::string(line.substr(2, line.find(':') - 2)),
+                     NumberAfter(line, "keys="), options_.url.database.has_value()});
+  }
+
+  // The cursor is a node's index and that node's own cursor.
+  absl::StatusOr<KeyPage> ScanPage(const std::string& cursor) {
+    const size_t space = cursor.find(' ');
+    size_t node = ParseNumber<size_t>(cursor.substr(0, space)).value_or(0);
+    const std::string from = cursor.empty() ? "0" : cursor.substr(space + 1);
+    const std::string pattern = PatternOf(options_.prefix);
+    const RedisCommand scan = {"SCAN", from, "MATCH", pattern, "COUNT", "4000"};
+    FLOTILLA_ASSIGN_OR_RETURN(Reply reply, primaries_->nodes()[node].connection->Call(scan));
+    if (reply.elements.size() != 2) return absl::UnavailableError("SCAN's reply is malformed");
+    KeyPage page;
+    for (Reply& key : reply.elements[1].elements) page.keys.push_back(std::move(key.text));
+    std::ranges::sort(page.keys);
+    page.keys.erase(std::unique(page.keys.begin(), page.keys.end()), page.keys.end());
+    if (reply.elements[0].text == "0") ++node;
+    if (node < primaries_->nodes().size())
+      page.cursor = absl::StrCat(node, " ", reply.elements[0].text);
+    // A key that moves can escape the scan, but a subscription reports it as a change.
+    if (!page.cursor.empty() || is_following_) return page;
+    FLOTILLA_ASSIGN_OR_RETURN(const bool have_moved, primaries_->HaveSlotsMoved());
+    if (!have_moved && !has_left_cluster_) return page;
+    return absl::DataLossError("the Redis cluster was resharded or interrupted during the scan");
+  }
+
+  absl::StatusOr<std::vector<Item>> Classify(Keys keys) {
+    Requests requests;
+    for (const std::string& key : keys) requests.push_back({key, {"TYPE", key}});
+    FLOTILLA_ASSIGN_OR_RETURN(const std::vector<Reply> types, Run(requests));
+    std::vector<Item> items;
+    for (const Reply& type : types) {
+      Item& item = items.emplace_back();
+      if (type.text == "string") {
+        item.kind = Item::Kind::kString;
+      } else if (type.text == "hash") {
+        item.kind = Item::Kind::kHash;
+      } else if (type.text != "none") {
+        item = Item::Unsupported("of type " + type.text);
+      }
+    }
+    return items;
+  }
+
+  // Cuts the items to a page before any value costs memory, here or in Redis's output buffer.
+  absl::Status LimitSizes(Keys keys, std::vector<Item>& items) {
+    Requests requests;
+    for (size_t i = 0; i < items.size(); ++i) {
+      const std::string& key = keys[i];
+      if (items[i].kind == Item::Kind::kString) requests.push_back({key, {"STRLEN", key}});
+      if (items[i].kind == Item::Kind::kHash) {
+        requests.push_back({key, {"MEMORY", "USAGE", key, "SAMPLES", "5000"}});
+      }
+    }
+    FLOTILLA_ASSIGN_OR_RETURN(const std::vector<Reply> sizes, Run(requests));
+    size_t count = 0;
+    for (size_t bytes = 0, next = 0; count < items.size() && bytes < kPageBytes; ++count) {
+      Item& item = items[count];
+      if (!item.has_data()) continue;
+      const auto size = static_cast<size_t>(sizes[next++].number);
+      if (item.kind == Item::Kind::kString && size > options_.max_value_bytes) {
+        item = Item::Unsupported(kLargeValueReason);
+      } else if (item.kind == Item::Kind::kHash && size > kSmallHashBytes) {
+        item.kind = Item::Kind::kLargeHash;
+      } else {
+        bytes += size;
+      }
+    }
+    items.resize(count);
+    return absl::OkStatus();
+  }
+
+  // Cuts the items before a key that has changed its type. It uses no MULTI, which a Redis at its
+  // memory limit refuses. The TTL comes last, so a key that expires in between counts as absent.
+  absl::Status Fetch(Keys keys, std::vector<Item>& items) {
+    Requests requests;
+    for (size_t i = 0; i < items.size(); ++i) {
+      if (!items[i].has_data()) continue;
+      const char* of_hash = items[i].kind == Item::Kind::kHash ? "HGETALL" : "HLEN";
+      requests.push_back(
+          {keys[i], {items[i].kind == Item::Kind::kString ? "GET" : of_hash, keys[i]}});
+      requests.push_back({keys[i], {"PTTL", keys[i]}});
+    }
+    FLOTILLA_ASSIGN_OR_RETURN(std::vector<Reply> replies, Run(requests));
+    for (size_t i = 0, next = 0; i < items.size(); ++i) {
+      Item& item = items[i];
+      if (!item.has_data()) continue;
+      Reply& content = replies[next++];
+      const int64_t ttl_ms = replies[next++].number;
+      if (content.is_error()) {
+        items.resize(i);
+      } else if (ttl_ms == kTtlOfAbsentKey || content.kind == Reply::Kind::kNull ||
+                 (item.kind == Item::Kind::kHash && content.elements.empty())) {
+        item = Item();
+      } else {
+        if (ttl_ms >= 0) item.expiry = ExpiryAfter(clock_, ttl_ms);
+        item.value.swap(content.text);
+        item.fields = ToFields(std::move(content));
+      }
+    }
+    return absl::OkStatus();
+  }
+
+  // Redis limits the output buffer of a subscriber, so a stalled copier cannot fill its memory.
+  absl::StatusOr<std::unique_ptr<RedisConnection>> OpenFeed(const std::string& endpoint) const {
+    FLOTILLA_ASSIGN_OR_RETURN(auto feed, RedisConnection::Open(endpoint, options_));
+    FLOTILLA_ASSIGN_OR_RETURN(const Reply id, feed->Call({"CLIENT", "ID"}));
+    const auto tracking =
+        feed->Call({"CLIENT", "TRACKING", "ON", "REDIRECT", std::to_string(id.number), "BCAST",
+                    "PREFIX", options_.prefix});
+    FLOTILLA_RETURN_IF_ERROR(backup::WithHint(
+        tracking.status(),
+        "--follow needs Redis 6.2 or later, and the right to run CLIENT TRACKING"));
+    FLOTILLA_RETURN_IF_ERROR(feed->Call({"SUBSCRIBE", "__redis__:invalidate"}).status());
+    return feed;
+  }
+
+  // SWAPDB changes all keys without reporting any. A cluster does not have it.
+  absl::StatusOr<uint64_t> CountSwaps() {
+    RedisConnection& connection = *primaries_->nodes().front().connection;
+    FLOTILLA_ASSIGN_OR_RETURN(const Reply info, connection.Call({"INFO", "commandstats"}));
+    return NumberAfter(InfoField(info.text, "cmdstat_swapdb"), "calls=");
+  }
+
+  // Redis sends invalidations at the end of each pass of its event loop. After Inspect's round
+  // trip, those of all earlier writes are therefore ahead of the answer to a PING.
+  absl::Status Ping() {
+    pinged_at_ = clock_.Now();
+    FLOTILLA_RETURN_IF_ERROR(Inspect());
+    FLOTILLA_RETURN_IF_ERROR(primaries_->CheckMembers());
+    FLOTILLA_ASSIGN_OR_RETURN(const uint64_t swaps, CountSwaps());
+    if (swaps != swaps_) Close();
+    for (const auto& feed : feeds_) feed->Queue({"PING"});
+    unanswered_pings_ = feeds_.size();
+    return absl::OkStatus();
+  }
+
+  absl::StatusOr<Changes> Collect() {
+    if (unanswered_pings_ == 0) FLOTILLA_RETURN_IF_ERROR(Ping());
+    Changes changes{.position = identity_};
+    while (unanswered_pings_ > 0 && !changes.full()) {
+      RedisConnection& feed = *feeds_[unanswered_pings_ - 1];
+      FLOTILLA_ASSIGN_OR_RETURN(const Reply message, feed.Receive());
+      if (message.is_error()) return feed.ErrorOf(message);
+      const std::vector<Reply>& parts = message.elements;
+      if (parts.size() == 2 && parts[0].text == "pong") {
+        --unanswered_pings_;
+      } else if (parts.size() == 3 && parts[2].kind == Reply::Kind::kArray) {
+        for (const Reply& key : parts[2].elements) {
+          if (key.text.starts_with(options_.prefix)) changes.Add(key.text);
+        }
+      } else {
+        Close();  // FLUSHDB and FLUSHALL name no keys
+      }
+    }
+    if (unanswered_pings_ == 0) changes.complete_at = pinged_at_;
+    return changes;
+  }
+
+  const SourceOptions options_;
+  const Clock& clock_;
+  const std::string database_;  // as in INFO: "db0:"
+  std::optional<RedisPrimaries> primaries_;
+  std::vector<std::string> discovered_;
+  std::string identity_;
+  std::vector<Omission> omissions_;
+  bool is_following_ = false;
+  bool has_left_cluster_ = false;
+  std::vector<std::unique_ptr<RedisConnection>> feeds_;
+  uint64_t swaps_ = 0;
+  MonoTime pinged_at_;
+  size_t unanswered_pings_ = 0;  // of this many leading feeds
+};
+
+}  // namespace
+
+std::unique_ptr<Source> MakeRedisSource(SourceOptions options, const Clock& clock) {
+  return std::make_unique<RedisSource>(std::move(options), clock);
+}
+
+}  // namespace flotilla::cli::copy

@@ -1,0 +1,63 @@
+// Parses replies in Redis's protocol, RESP2, within a limit on their size.
+#ifndef FLOTILLA_CLI_COPY_RESP_READER_H_
+#define FLOTILLA_CLI_COPY_RESP_READER_H_
+
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "cli/copy/store.h"
+
+namespace flotilla::cli::copy {
+
+struct Reply {
+  enum class Kind : uint8_t { kNull, kString, kError, kNumber, kArray };
+  Kind kind = Kind::kNull;
+  std::string text{};
+  int64_t number = 0;
+  std::vector<Reply> elements{};
+
+  bool is_error() const { return kind == Kind::kError; }
+};
+
+class RespReader {
+ public:
+  // Appends at least one byte to the buffer, or fails.
+  using Fill = std::function<absl::Status(std::string& buffer)>;
+
+  // A longer string is cut to this size, which still exceeds every cluster's limit on values.
+  static constexpr size_t kMaxStringBytes = (8 << 20) + 1;
+
+  explicit RespReader(Fill fill, std::string buffer = "")
+      : fill_(std::move(fill)), buffer_(std::move(buffer)) {}
+
+  // The reader is unusable after an error.
+  absl::StatusOr<Reply> Next();
+
+ private:
+  absl::Status Parse(Reply& reply, int depth);
+  absl::Status ReadLine(std::string& line);
+  absl::Status ReadString(size_t size, std::string& text);
+  absl::Status Spend(size_t count, size_t bytes_each);
+  absl::Status Refill();
+
+  Fill fill_;
+  std::string buffer_;
+  size_t offset_ = 0;
+  size_t budget_ = 0;  // the memory that the current reply may still take
+};
+
+absl::StatusOr<Reply> ParseReply(std::string text);
+// Converts an array of alternating names and values.
+HashFields ToFields(Reply array);
+// Converts the replies to PTTL and HSCAN on one key. kAborted: it is no hash.
+absl::StatusOr<FieldPage> ToFieldPage(const Reply& ttl, Reply scan);
+
+// PTTL's reply for an absent key.
+inline constexpr int64_t kTtlOfAbsentKey = -2;
+
+}  // namespace flotilla::cli::copy
+
+#endif  // FLOTILLA_CLI_COPY_RESP_READER_H_

@@ -1,0 +1,135 @@
+#include "cli/copy/switch_commands.h"
+
+#include <utility>
+
+#include "absl/time/time.h"
+#include "backup/hint.h"
+#include "base/status_macros.h"
+#include "cli/copy/copy_display.h"
+#include "cli/copy/copy_state.h"
+#include "cli/copy/flotilla_store.h"
+
+namespace flotilla::cli::copy {
+
+namespace {
+
+constexpr Millis kFinishTimeout{30'000};
+constexpr const char* kFinishHint =
+    "keep using the source, and see flotilla copy --status; if the source is lost, add --force";
+
+absl::StatusOr<StoredCopy> LoadExisting(KvClient& target, const StateKeys& keys) {
+  FLOTILLA_ASSIGN_OR_RETURN(StoredCopy stored, LoadCopy(target, keys));
+  if (stored.state.has_value()) return stored;
+  return backup::WithHint(absl::NotFoundError("the target has no copy with this prefix"),
+                          "use the same --prefix and --endpoints as flotilla copy --follow");
+}
+
+// Reads the state until `is_done` or the timeout, and returns the last one.
+absl::StatusOr<StoredCopy> AwaitState(Context& context, KvClient& target, const StateKeys& keys,
+                                      const std::function<bool(const StoredCopy&)>& is_done) {
+  Environment& environment = context.environment();
+  const auto end = environment.now() + context.TimeoutOr(kFinishTimeout);
+  StatusLine line(environment);
+  line.Show("waiting for the copier");
+  while (true) {
+    FLOTILLA_ASSIGN_OR_RETURN(StoredCopy stored, LoadExisting(target, keys));
+    if (is_done(stored) || environment.now() >= end || !environment.pause(Millis(20)))
+      return stored;
+  }
+}
+
+absl::Status AskCopier(Context& context, KvClient& target, const StateKeys& keys,
+                       bool allow_skipped) {
+  // As a lock, the request disappears if this command is killed.
+  auto request = target.Lock(keys.request, {.ttl = kCopyLockTtl,
+                                            .wait = context.TimeoutOr(kFinishTimeout),
+                                            .value = allow_skipped ? kAllowSkipped : ""});
+  if (!request.ok()) return ClusterError(request.status());
+  const auto is_over = [&](const StoredCopy& now) {
+    return now.state->is_finished || now.state->answered_request == request->token() ||
+           !now.is_running;
+  };
+  const absl::StatusOr<StoredCopy> last = AwaitState(context, target, keys, is_over);
+  // The copier may finish until the request is withdrawn, so only a later read is final.
+  FLOTILLA_RETURN_IF_ERROR(ClusterError(request->Unlock()));
+  FLOTILLA_ASSIGN_OR_RETURN(const StoredCopy stored, LoadExisting(target, keys));
+  if (stored.state->is_finished) return absl::OkStatus();
+  FLOTILLA_RETURN_IF_ERROR(last.status());
+  if (last->state->answered_request == request->token()) {
+    return backup::WithHint(absl::NotFoundError("the copy goes on, because it has skipped keys: " +
+                                                DescribeCounts(last->state->skipped)),
+                            "to finish without these keys, add --allow-skipped");
+  }
+  return backup::WithHint(
+      absl::UnavailableError(stored.is_running ? "the copier has not caught up in time"
+                                               : "no copier is running"),
+      kFinishHint);
+}
+
+absl::Status ForceFinish(Context& context, KvClient& target, const StateKeys& keys) {
+  const auto finish = [](const std::optional<Entry>& entry) -> StatusOr<std::string> {
+    absl::StatusOr<CopyState> state = DecodeState(entry.has_value() ? entry->value : "");
+    if (!state.ok()) return Status(StatusCode::kAborted, "the copy's state was deleted");
+    state->is_finished = true;
+    return EncodeState(*state);
+  };
+  FLOTILLA_RETURN_IF_ERROR(ClusterError(target.Update(keys.state, finish).status()));
+  context.environment().err << "note:  the source's writes after complete_until may be missing\n";
+  return absl::OkStatus();
+}
+
+void PrintState(Context& context, const StoredCopy& stored) {
+  const CopyState& state = *stored.state;
+  const int64_t time = state.checkpoint.complete_unix_ms;
+  std::string activity(stored.is_running ? ActivityOf(state.checkpoint.phase, time) : "stopped");
+  if (state.is_finished) activity = "finished";
+  Field::Value until;
+  Field::Value lag;
+  if (time != 0)
+    until =
+        absl::FormatTime("%Y-%m-%dT%H:%M:%E3SZ", absl::FromUnixMillis(time), absl::UTCTimeZone());
+  if (time != 0 && !state.is_finished) lag = LagMs(context.environment(), time);
+  context.MakePrinter().Print({{"state", activity},
+                               {"source", state.source},
+                               {"complete_until", until},
+                               {"lag_ms", lag},
+                               {"skipped", TotalOf(state.skipped)}});
+  std::ostream& err = context.environment().err;
+  if (time == 0)
+    err << "note:  the first scan is incomplete, after " << state.checkpoint.scanned_keys
+        << " keys\n";
+  if (!state.skipped.empty()) err << "note:  skipped: " << DescribeCounts(state.skipped) << "\n";
+  if (!state.error.empty()) err << "note:  the copier's last error: " << state.error << "\n";
+}
+
+}  // namespace
+
+absl::StatusOr<ExitCode> ShowCopyStatus(Context& context, KvClient& target,
+                                        const CopyArguments& arguments) {
+  FLOTILLA_ASSIGN_OR_RETURN(const StoredCopy stored,
+                            LoadExisting(target, StateKeys(arguments.prefix)));
+  PrintState(context, stored);
+  return kExitOk;
+}
+
+absl::StatusOr<ExitCode> FinishCopy(Context& context, KvClient& target,
+                                    const CopyArguments& arguments) {
+  const StateKeys keys(arguments.prefix);
+  FLOTILLA_ASSIGN_OR_RETURN(StoredCopy stored, LoadExisting(target, keys));
+  if (!stored.state->is_finished) {
+    FLOTILLA_RETURN_IF_ERROR(arguments.force
+                                 ? ForceFinish(context, target, keys)
+                                 : AskCopier(context, target, keys, arguments.allow_skipped));
+  }
+  const auto has_stopped = [](const StoredCopy& now) { return !now.is_running; };
+  FLOTILLA_ASSIGN_OR_RETURN(stored, AwaitState(context, target, keys, has_stopped));
+  if (stored.is_running) {
+    return backup::WithHint(
+        absl::UnavailableError("the copy is finished, but its copier may still write"),
+        "stop the copier, and run this command again");
+  }
+  PrintState(context, stored);
+  return kExitOk;
+}
+
+}  // namespace flotilla::cli::copy

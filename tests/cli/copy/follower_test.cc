@@ -1,0 +1,88 @@
+#include "cli/copy/follower.h"
+
+#include <future>
+
+#include "cli/copy/target_writer.h"
+#include "flotilla/testing/fake_kv_client.h"
+#include "tests/cli/copy/fake_stores.h"
+#include <gtest/gtest.h>
+
+namespace flotilla::cli::copy {
+namespace {
+
+class FollowerTest : public ::testing::Test, protected FakeSides {
+ protected:
+  void SetUp() override {
+    ASSERT_TRUE(follower_.Begin().ok());
+    ASSERT_EQ(Steps(follower_, copier_), absl::OkStatus());
+  }
+  Follower Make(const std::string& prefix) {
+    return Follower(cluster_, clock, {.prefix = prefix, .on_note = [](auto) {}});
+  }
+  static absl::Status Steps(Follower& follower, Copier& copier) {
+    for (int i = 0; i < 100 && !follower.is_finished(); ++i)
+      FLOTILLA_RETURN_IF_ERROR(follower.Step(copier));
+    return absl::OkStatus();
+  }
+
+  testing::FakeKvClient cluster_;
+  const StateKeys keys_{"app/"};
+  Follower follower_ = Make("app/");
+  Copier copier_ = Start();
+};
+
+TEST_F(FollowerTest, RefusesASecondCopier) {
+  auto second = std::async(std::launch::async, [&] { return Make("app/").Begin().status(); });
+  while (second.wait_for(Millis(1)) != std::future_status::ready) cluster_.AdvanceTime(Millis(500));
+  EXPECT_EQ(second.get().message(), "another copier is writing these keys");
+}
+
+TEST_F(FollowerTest, RefusesOverlappingPrefixes) {
+  EXPECT_FALSE(Make("").Begin().ok());
+  EXPECT_FALSE(Make("app/users/").Begin().ok());
+  EXPECT_TRUE(Make("apps/").Begin().ok());
+}
+
+TEST_F(FollowerTest, WritesOnlyWhileItHasTheLock) {
+  TargetWriter writer(cluster_, clock,
+                      {.overwrite = true, .time_left = [&] { return follower_.time_left(); }});
+  cluster_.Pause(2 * kCopyLockTtl);
+  EXPECT_FALSE(writer.Put("app/a", {Item::Kind::kString}, source).ok());
+  EXPECT_FALSE(cluster_.Get("app/a").ok());
+  EXPECT_EQ(Steps(follower_, copier_), absl::OkStatus());
+  EXPECT_TRUE(writer.Put("app/a", {Item::Kind::kString}, source).ok());
+}
+
+TEST_F(FollowerTest, StopsIfAnotherCopierRanDuringItsPause) {
+  cluster_.Pause(2 * kCopyLockTtl);
+  Follower other = Make("app/");
+  Copier others = Start(other.Begin().value());
+  ASSERT_EQ(Steps(other, others), absl::OkStatus());
+  EXPECT_TRUE(absl::IsFailedPrecondition(follower_.Step(copier_)));
+}
+
+TEST_F(FollowerTest, StopsIfTheTargetGoesBackInTime) {
+  const std::string older = cluster_.Get(keys_.state)->value;
+  ASSERT_EQ(follower_.Save(copier_), absl::OkStatus());
+  ASSERT_TRUE(cluster_.Put(keys_.state, older).ok());
+  EXPECT_TRUE(absl::IsFailedPrecondition(Steps(follower_, copier_)));
+}
+
+TEST_F(FollowerTest, FinishesOnlyAfterTheChangesBeforeTheRequest) {
+  for (int i = 0; i < 100; ++i) source.SetValue(std::to_string(i), "v");
+  ASSERT_TRUE(cluster_.Put(keys_.request, "").ok());
+  EXPECT_EQ(Steps(follower_, copier_), absl::OkStatus());
+  EXPECT_TRUE(follower_.is_finished());
+  EXPECT_EQ(target.rows.size(), 100U);
+}
+
+TEST_F(FollowerTest, IgnoresAWithdrawnRequest) {
+  ASSERT_TRUE(cluster_.Put(keys_.request, "").ok());
+  ASSERT_EQ(follower_.Save(copier_), absl::OkStatus());
+  ASSERT_TRUE(cluster_.Delete(keys_.request).ok());
+  EXPECT_EQ(Steps(follower_, copier_), absl::OkStatus());
+  EXPECT_FALSE(follower_.is_finished());
+}
+
+}  // namespace
+}  // namespace flotilla::cli::copy
