@@ -127,6 +127,7 @@ flotilla_library(node
     api/reason.h
     api/request.h
     api/retry_policy.h
+    api/request_tracer.h
     api/stage_observer.h
     api/status.h
     api/transfer_meter.h

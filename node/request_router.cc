@@ -38,6 +38,8 @@ void NameUser(WriteRequest& request, uint32_t cluster_version) {
 }  // namespace
 
 void RequestRouter::Write(WriteRequest request, WriteDone done) {
+  if (context_.env.tracer != nullptr && request.target.forwarded)
+    context_.env.tracer->Continue("forwarded_write", request.context, done);
   NameUser(request, context_.node.cluster_version);
   // The hot path names its shard, may write every key, and so leaves the command as it is.
   const bool unnamed = request.target.shard.is_none();
@@ -68,6 +70,8 @@ void RequestRouter::Write(WriteRequest request, WriteDone done) {
 }
 
 void RequestRouter::Read(ReadRequest request, ReadDone done) {
+  if (context_.env.tracer != nullptr && request.target.forwarded)
+    context_.env.tracer->Continue("forwarded_read", request.context, done);
   std::optional<Error> refusal = Admit(request.target);
   if (!refusal.has_value() && IsRestricted(request.context)) {
     refusal = Authorize(request.context, request.read);
@@ -181,6 +185,7 @@ template <typename Pending, typename HandTo>
 void RequestRouter::TryAt(std::string_view key, Pending& pending, HandTo hand_to) {
   const Target& target = pending.request.target;
   Replica* const replica = locator_.ReplicaFor(target, key);
+  pending.shard = replica == nullptr ? ShardId() : replica->shard();
   if (replica != nullptr && !IsBetterServedElsewhere(*replica, pending)) return hand_to(*replica);
   if (pending.request.context.deadline <= context_.env.clock.Now()) {
     return pending.Answer({.error = DeadlineExceeded(Outcome::kNotApplied), .result = {}});

@@ -9,6 +9,7 @@ flotilla_library(server_config
     config/server_options.cc
     config/settings.cc
     config/tls_mode.cc
+    config/trace_options.cc
   HEADERS
     config/available_memory.h
     config/breakage.h
@@ -17,6 +18,7 @@ flotilla_library(server_config
     config/server_options.h
     config/settings.h
     config/tls_mode.h
+    config/trace_options.h
   DEPS
     absl::statusor
     flotilla::base
@@ -110,6 +112,7 @@ flotilla_library(server_gateway
     core/codec/plan_codec.cc
     core/gateway/slot_fan_out.cc
     core/gateway/gateway.cc
+    core/gateway/key_sampler.cc
     core/gateway/key_walk.cc
     core/gateway/paged_scan.cc
     core/gateway/range_deletion.cc
@@ -119,7 +122,9 @@ flotilla_library(server_gateway
     core/gateway/shard_ranges.cc
     core/gateway/slow_requests.cc
     core/gateway/snapshot_reads.cc
+    core/gateway/span.cc
     core/gateway/storage_meter.cc
+    core/gateway/tracer.cc
     core/gateway/unary_call.cc
   HEADERS
     core/codec/cluster_codec.h
@@ -128,6 +133,7 @@ flotilla_library(server_gateway
     core/gateway/slot_fan_out.h
     core/gateway/gateway.h
     core/gateway/joint_admission.h
+    core/gateway/key_sampler.h
     core/gateway/key_walk.h
     core/gateway/paged_scan.h
     core/gateway/range_deletion.h
@@ -137,7 +143,9 @@ flotilla_library(server_gateway
     core/gateway/shard_ranges.h
     core/gateway/slow_requests.h
     core/gateway/snapshot_reads.h
+    core/gateway/span.h
     core/gateway/storage_meter.h
+    core/gateway/tracer.h
     core/gateway/unary_call.h
   DEPS
     flotilla::base
@@ -252,14 +260,17 @@ set(page_files
   bytes.js
   charts.js
   cluster.js
+  coordination.js
   dom.js
   format.js
   health.js
+  hot_keys.js
   icon.svg
   index.html
   key_editor.js
   keys.js
   layout.css
+  listing.js
   main.js
   parts.css
   ring.js
@@ -281,13 +292,19 @@ add_custom_command(
 # What the console shows.
 flotilla_library(server_console
   SOURCES
+    network/console/listings_json.cc
     network/console/status_json.cc
     ${embedded_files}
   HEADERS
     network/console/embedded_files.h
+    network/console/listings_json.h
     network/console/status_json.h
   PRIVATE_DEPS
+    absl::strings
+    flotilla::base
     flotilla::health
+    flotilla::proto_coordination_admin
+    flotilla::proto_debug
     flotilla::proto_report
     nlohmann_json::nlohmann_json
 )
@@ -305,6 +322,7 @@ flotilla_library(server_core
     core/grpc/coordination_admin_service.cc
     core/grpc/debug_service.cc
     core/grpc/health_service.cc
+    core/grpc/hot_keys.cc
     core/grpc/kv_service.cc
     core/grpc/pipeline_stream.cc
     core/grpc/reflection_service.cc
@@ -338,6 +356,7 @@ flotilla_library(server_core
     core/grpc/call_info.h
     core/grpc/cluster_service.h
     core/grpc/health_service.h
+    core/grpc/hot_keys.h
     core/grpc/pipeline_stream.h
     core/grpc/relay.h
     core/grpc/scan_stream.h
@@ -349,6 +368,7 @@ flotilla_library(server_core
     core/http/http_message.h
     core/http/login_tickets.h
     core/rest/http_routes.h
+    core/rest/json_bytes.h
     core/rest/json_reply.h
     core/rest/key_call.h
     core/rest/key_reply.h
@@ -405,6 +425,7 @@ flotilla_library(server
     network/redis_endpoint.cc
     network/console/console_page.cc
     network/console/console_routes.cc
+    network/console/listings.cc
     network/console/reporter.cc
     network/console/survey.cc
     network/http/health_pages.cc
@@ -414,6 +435,8 @@ flotilla_library(server
     network/http/metrics_page.cc
     network/http/status_board.cc
     network/http/wait_log.cc
+    network/otlp/otlp_codec.cc
+    network/otlp/otlp_exporter.cc
     network/peer/grpc_peer_transport.cc
     network/peer/lasting_names.cc
     network/peer/peer_dialer.cc
@@ -462,6 +485,7 @@ flotilla_library(server
     network/redis_endpoint.h
     network/console/console_page.h
     network/console/console_routes.h
+    network/console/listings.h
     network/console/reporter.h
     network/console/survey.h
     network/http/health_pages.h
@@ -471,6 +495,8 @@ flotilla_library(server
     network/http/metrics_page.h
     network/http/status_board.h
     network/http/wait_log.h
+    network/otlp/otlp_codec.h
+    network/otlp/otlp_exporter.h
     network/peer/grpc_peer_transport.h
     network/peer/lasting_names.h
     network/peer/peer_dialer.h
@@ -519,6 +545,8 @@ flotilla_library(server
     flotilla::server_core
   PRIVATE_DEPS
     absl::strings
+    flotilla::proto_coordination_admin
+    flotilla::proto_debug
     flotilla::proto_peer
     flotilla::proto_relay
     flotilla::proto_report

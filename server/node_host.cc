@@ -30,6 +30,7 @@
 #include "server/network/http/health_pages.h"
 #include "server/network/http/metrics_page.h"
 #include "server/network/http/status_board.h"
+#include "server/network/otlp/otlp_exporter.h"
 #include "server/network/peer/grpc_peer_transport.h"
 #include "server/network/peer/lasting_names.h"
 #include "server/network/peer_relay.h"
@@ -120,6 +121,10 @@ class Host : public NodeHost {
       RunOnExecutor([this] { transport_->Close(); });
       transport_->WaitForStreams();
     }
+    if (exporter_.has_value()) {
+      RunOnExecutor([this] { exporter_->Close(); });
+      exporter_->WaitForCall();
+    }
     // The executor stops next, because posted tasks refer to the members declared after it.
     executor_.Stop();
   }
@@ -128,6 +133,7 @@ class Host : public NodeHost {
     metrics_.AddGauge("flotilla_memory_budget_bytes", "The node's memory budget, --memory.")
         .Set(static_cast<double>(options_.memory.bytes));
     if (auto failure = Secure()) return failure;
+    if (auto failure = StartTracing()) return failure;
     Ports ports;
     if (auto failure = BindPorts(descriptors_, &options_, metrics_, logger_, &ports))
       return failure;
@@ -136,7 +142,7 @@ class Host : public NodeHost {
                        metrics_, DrawSeed());
     if (auto failure = StartCore(ports)) return failure;
     ServeClients(std::move(ports.clients));
-    reporter_ = Reporter::Create(core_->node(), core_->status_service(), core_->gateway(),
+    reporter_ = Reporter::Create(core_->status_service(), core_->gateway(), core_->watch_hub(),
                                  credentials_, FormatValue(options_.advertise_http));
     // The peers have an input budget of their own, so that clients cannot starve Raft.
     peers_ = GrpcEndpoint::Start(
@@ -153,6 +159,7 @@ class Host : public NodeHost {
     std::promise<void> stopped;
     executor_.Post([this, limit, &stopped] {
       board_->Stop();
+      if (exporter_.has_value()) exporter_->Flush();
       core_->Stop(limit, [&stopped] { stopped.set_value(); });
     });
     stopped.get_future().wait();
@@ -184,6 +191,17 @@ class Host : public NodeHost {
     // The node dials its peers before it sets up its ports.
     AmendGrpcHandshakes(logger_);
     credentials_ = CredentialsFactory(*certificates_, options_, audit_);
+    return std::nullopt;
+  }
+
+  std::optional<Failure> StartTracing() {
+    const TraceOptions& trace = options_.trace;
+    if (!trace.endpoint.has_value()) return std::nullopt;
+    absl::StatusOr<std::string> ca = ReadCollectorCa(trace);
+    if (!ca.ok()) return CannotUseCollectorCa(ca.status());
+    exporter_.emplace(options_, *std::move(ca), loop_, SystemNames(), logger_, trace_metrics_);
+    tracer_.emplace(Tracer::Options{trace.sample_ratio.value, trace.max_rate, DrawSeed()}, clock_,
+                    *exporter_, trace_metrics_);
     return std::nullopt;
   }
 
@@ -222,6 +240,7 @@ class Host : public NodeHost {
             .transport = *transport_,
             .logger = logger_,
             .stages = options_.log_stages ? &stages_ : nullptr,
+            .tracer = tracer_.has_value() ? &*tracer_ : nullptr,
             .metrics = metrics_,
             .on_fatal = on_fatal_,
             .audit = audit_,
@@ -247,7 +266,7 @@ class Host : public NodeHost {
         .max_connections = http_->max_connections(),
         .pages = {{"/metrics", [this](const HttpQuery&) { return ServeMetrics(); }}},
         .console_file = options_.http_console ? ConsoleFile : nullptr,
-        .console_handlers = ConsoleHandlers(options_, *survey_, *reporter_, backends.tickets)};
+        .console_handlers = ConsoleHandlers(options_, *survey_, *reporter_, *relay_, backends)};
     http_->Serve(
         {{"/livez", [this](const HttpQuery& query) { return LivePage(*board_, query); }},
          {"/readyz", [this](const HttpQuery& query) { return ReadyPage(*board_, query); }}},
@@ -255,7 +274,7 @@ class Host : public NodeHost {
   }
 
   void ServeClients(std::unique_ptr<Listener> listener) {
-    debug_service_ = NewDebugService(core_->guard(), relay_.get(), [this] { return Diagnose(); });
+    debug_service_ = NewDebugService(core_->gateway(), *relay_, [this] { return Diagnose(); });
     std::vector<RpcService*> services = core_->GrpcServices();
     services.push_back(debug_service_.get());
     services.push_back(health_.get());
@@ -346,6 +365,9 @@ class Host : public NodeHost {
   PosixExecutor& executor_ = loop_.executor();
   PosixBackgroundPool access_work_{1};
   PosixBackgroundPool backup_work_{1};
+  TraceMetrics trace_metrics_{metrics_};
+  std::optional<OtlpExporter> exporter_;
+  std::optional<Tracer> tracer_;
   std::optional<GrpcPeerTransport> transport_;
   std::optional<ServerCore> core_;
   std::unique_ptr<Relay> relay_;

@@ -16,6 +16,7 @@
 #include "base/status_macros.h"
 #include "openssl/ssl.h"
 #include "openssl/x509v3.h"
+#include "server/network/otlp/otlp_exporter.h"
 #include "server/network/sockets/certificate_watch.h"
 #include "server/process/descriptor_budget.h"
 
@@ -47,6 +48,8 @@ std::optional<Failure> CheckStart(const ServerOptions& options, std::vector<Fail
     return CannotAudit(
         absl::UnavailableError("cannot write " + options.audit_file + ": " + std::strerror(error)));
   }
+  if (const auto ca = ReadCollectorCa(options.trace); !ca.ok())
+    return CannotUseCollectorCa(ca.status());
   if (!UsesTls(options)) return std::nullopt;
   MetricsRegistry metrics;
   CertificateWatch watch(options, logger, metrics);
@@ -104,6 +107,13 @@ Failure CannotUseTls(const absl::Status& why) {
           .remedy =
               "check the --tls settings; flotilla cert ca and flotilla cert node create the files "
               "(docs/security.md)"};
+}
+
+Failure CannotUseCollectorCa(const absl::Status& why) {
+  return {.code = ExitCode::kUsage,
+          .what = "cannot use the file of --trace.ca",
+          .why = std::string(StdView(why.message())),
+          .remedy = "name a file with only the CA that has signed the collector's certificate"};
 }
 
 }  // namespace flotilla::server

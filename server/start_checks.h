@@ -27,6 +27,7 @@ std::vector<Failure> UncertifiedHosts(const ServerOptions& options,
 bool AuditsOutsideDataDir(const ServerOptions& options);
 Failure CannotAudit(const absl::Status& why);
 Failure CannotUseTls(const absl::Status& why);
+Failure CannotUseCollectorCa(const absl::Status& why);
 
 }  // namespace flotilla::server
 

@@ -14,6 +14,7 @@
 #include "kv/commands/operations.h"
 #include "node/api/authorizer.h"
 #include "node/api/peer_transport.h"
+#include "node/api/request_tracer.h"
 #include "node/api/stage_observer.h"
 #include "storage/engine.h"
 
@@ -30,6 +31,7 @@ struct NodeEnvironment {
   Logger& logger;
   Authorizer& authorizer;
   StageObserver* stages = nullptr;     // null: nothing is measured
+  RequestTracer* tracer = nullptr;     // null: nothing is traced
   MetricsRegistry* metrics = nullptr;  // null: metrics are not exported
   uint64_t seed = 0;                   // for jitter, and for drawing cluster and incarnation ids
   // Runs at most once, when the node cannot go on safely, as after a failed sync. The server then

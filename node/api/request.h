@@ -27,7 +27,7 @@ struct RequestContext {
   SharedBytes traceparent;  // W3C
   std::string principal;    // the caller; empty if anonymous
   MonoTime deadline;        // of this node's clock
-  // Stage time stamps are reported for this request when a StageObserver is installed.
+  // The StageObserver and the RequestTracer, if the node has them, follow this request.
   bool sampled = false;
 };
 
@@ -90,6 +90,10 @@ struct Milestones {
   MonoTime synced;      // a write is on the leader's own disk
   MonoTime agreed;      // a write is committed, or a read has its index
   NodeId forwarded_to;  // this node did the later steps
+  // For a transaction across shards, the steps above lock its keys in the home shard.
+  MonoTime locked;
+  MonoTime voted;  // the other shards have answered
+  ShardId shard;   // none if this node has no replica of it
 };
 
 struct WriteRequest {

@@ -87,6 +87,7 @@ void LeaseLockQueues::OnAnswer(const std::string& key, uint64_t attempt,
                   .is_leased = true};
     }
     reply.result = WithTimeParked(result, waiter->parked_for);
+    waiter->write.milestones = reply.milestones;
     return Remove(queue, waiter, is_held).Answer(std::move(reply));
   }
   queue.refusal = result;

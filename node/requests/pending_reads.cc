@@ -168,6 +168,7 @@ void PendingReads::Expire(MonoTime now, std::string_view why) {
       if (read.request.context.deadline <= now) {
         expired.push_back({{}, std::exchange(read.done, nullptr), std::move(read.permit)});
         expired.back().milestones = read.milestones;
+        expired.back().shard = read.shard;
       } else {
         NoteDeadline(read);
       }

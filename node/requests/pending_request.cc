@@ -15,6 +15,7 @@ void AnswerOrKeep(Pending& pending, Reply reply) {
   RetryQueue* const queue = pending.retry.queue;
   // A request that is kept for another try waits anew.
   reply.milestones = std::exchange(pending.milestones, {});
+  reply.milestones.shard = pending.shard;
   if (queue != nullptr && !reply.error.ok() && queue->Take(pending, reply.error)) return;
   pending.permit.Release();
   std::exchange(pending.done, nullptr)(std::move(reply));

@@ -35,6 +35,7 @@ struct PendingWrite {
   // Its callback takes kv::ResultCode::kLocked. Any other write then waits for the lock.
   bool handles_locks = false;
   uint8_t locks_met = 0;
+  ShardId shard = {};  // for the reply's milestones; the router sets it
 
   bool answered() const { return done == nullptr; }
   // Call once. Frees the permit before the callback, which may send another request.
@@ -47,6 +48,7 @@ struct PendingRead {
   RequestBudget::Permit permit = {};
   RetryState retry = {};
   Milestones milestones = {};
+  ShardId shard = {};  // as above
 
   bool answered() const { return done == nullptr; }
   // As above.

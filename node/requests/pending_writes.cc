@@ -175,6 +175,7 @@ void PendingWrites::Expire(MonoTime now, std::string_view why) {
       if (write.request.context.deadline <= now) {
         unknown.push_back({{}, std::exchange(write.done, nullptr), std::move(write.permit)});
         unknown.back().milestones = batch.milestones;
+        unknown.back().shard = write.shard;
       } else {
         note(write);
       }

@@ -95,6 +95,7 @@ void Coordinator::OnBegun(std::unique_ptr<Call> call, WriteReply reply) {
   if (!reply.error.ok() || reply.result.code != kv::ResultCode::kPrepared) {
     return call->write.Answer(std::move(reply));
   }
+  call->write.milestones.locked = context_.Now();
   const kv::TxnId id = kv::VoteOf(reply.result).id;
   FLOTILLA_CHECK(id.home == reply.result.slot_range->first && !preparing_.contains(id));
   const kv::TxnBody& body = call->body;
@@ -127,7 +128,7 @@ void Coordinator::Prepare(const kv::TxnId& id, Attempt& attempt) {
   attempt.awaited = shards.size();
   for (const sharding::SlotRange& shard : shards) {
     // The last reply may end the attempt before its call returns.
-    context_.SendStep(
+    context_.SendPrepare(
         kv::PrepareTxn{.id = id,
                        .slots = shard,
                        .body = attempt.call->body.PartIn(shard),
@@ -135,7 +136,7 @@ void Coordinator::Prepare(const kv::TxnId& id, Attempt& attempt) {
         attempt.voting_ends_at, lifetime_.Guard([this, id, shard](WriteReply reply) {
           OnVote(id, shard, std::move(reply));
         }),
-        attempt.call->write.request.context.principal);
+        attempt.call->write.request.context);
   }
 }
 
@@ -197,6 +198,7 @@ void Coordinator::Decide(const kv::TxnId& id, Attempt attempt) {
   if (bytes > kBytesPerSmallResult * answer.nested.size()) {
     if (const auto refusal = context_.take_room(bytes)) return give_up(*refusal);
   }
+  attempt.call->write.milestones.voted = context_.Now();
   const MonoTime deadline = attempt.call->write.request.context.deadline;
   finisher_.Decide(std::move(decide), std::move(locked), deadline,
                    lifetime_.Guard([this, call = std::move(attempt.call),

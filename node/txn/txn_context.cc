@@ -24,9 +24,19 @@ void TxnContext::ProposeStep(kv::Operation step, MonoTime deadline, WriteDone do
   propose(std::move(write));
 }
 
-void TxnContext::SendStep(kv::Operation step, MonoTime deadline, WriteDone done,
-                          std::string user) const {
-  router.Write(RequestForStep(std::move(step), deadline, std::move(user)), std::move(done));
+void TxnContext::SendStep(kv::Operation step, MonoTime deadline, WriteDone done) const {
+  router.Write(RequestForStep(std::move(step), deadline), std::move(done));
+}
+
+void TxnContext::SendPrepare(kv::PrepareTxn prepare, MonoTime deadline, WriteDone done,
+                             const RequestContext& caller) const {
+  WriteRequest request = RequestForStep(std::move(prepare), deadline, caller.principal);
+  if (env.tracer != nullptr && caller.sampled) {
+    request.context.sampled = true;
+    request.context.traceparent = caller.traceparent;
+    env.tracer->Continue(kv::PrepareTxn::kName, request.context, done);
+  }
+  router.Write(std::move(request), std::move(done));
 }
 
 void TxnContext::SendRead(kv::ReadOperation read, MonoTime deadline, ReadDone done) const {

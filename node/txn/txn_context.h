@@ -61,7 +61,9 @@ struct TxnContext {
   // Proposes a command of the node's own to this shard. It fails unless the replica leads.
   void ProposeStep(kv::Operation step, MonoTime deadline, WriteDone done) const;
   // These go to the owner of the slot that they address.
-  void SendStep(kv::Operation step, MonoTime deadline, WriteDone done, std::string user = {}) const;
+  void SendStep(kv::Operation step, MonoTime deadline, WriteDone done) const;
+  void SendPrepare(kv::PrepareTxn prepare, MonoTime deadline, WriteDone done,
+                   const RequestContext& caller) const;
   void SendRead(kv::ReadOperation read, MonoTime deadline, ReadDone done) const;
 };
 

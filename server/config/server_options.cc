@@ -240,6 +240,7 @@ absl::Status Validate(const ServerOptions& options) {
   FLOTILLA_RETURN_IF_ERROR(ValidateSecurity(options));
   FLOTILLA_RETURN_IF_ERROR(ValidatePorts(options));
   FLOTILLA_RETURN_IF_ERROR(ValidateWatches(options));
+  FLOTILLA_RETURN_IF_ERROR(ValidateTracing(options.trace));
   return ValidateLimits(options);
 }
 

@@ -14,6 +14,7 @@
 #include "node/api/options.h"
 #include "server/config/breakage.h"
 #include "server/config/tls_mode.h"
+#include "server/config/trace_options.h"
 #include "server/core/codec/value_text.h"
 #include "server/core/core_options.h"
 
@@ -68,6 +69,7 @@ struct ServerOptions {
 
   LogLevel log_level = LogLevel::kInfo;
   bool log_stages = false;
+  TraceOptions trace;
   Duration stop_timeout = std::chrono::seconds(10);
 
   // DivideMemory fills in this and the sizes of all caches and buffers.

@@ -226,6 +226,22 @@ constexpr Setting kSettings[] = {
                        "Log the timing of each stage of writes that have a sampled traceparent."),
     Of<&O::stop_timeout>("stop-timeout", "The time allowed for a graceful stop."),
 
+    Of<&O::trace, &TraceOptions::endpoint>(
+        "trace.endpoint",
+        "The OTLP/gRPC port of an OpenTelemetry collector, like http://collector:4317. If unset, "
+        "the node does not trace."),
+    Of<&O::trace, &TraceOptions::ca_file>(
+        "trace.ca", "The file with the collector's CA certificate, for an https:// endpoint."),
+    Of<&O::trace, &TraceOptions::service_name>("trace.service-name",
+                                               "The name of this cluster in traces."),
+    Of<&O::trace, &TraceOptions::sample_ratio>(
+        "trace.sample-ratio",
+        "The share of the requests without a traceparent that are traced, from 0 to 1."),
+    Of<&O::trace, &TraceOptions::max_rate>(
+        "trace.max-rate",
+        "The maximum number of requests traced per second, at most 10000. Requests with and "
+        "without a traceparent are counted separately."),
+
     Derived<&O::memory, &ByteSize::bytes>(
         "memory",
         "The node's memory budget, at least 256MiB. Defaults to a quarter of the "

@@ -16,7 +16,7 @@ namespace flotilla::server {
 
 struct CoreOptions {
   std::string version{};
-  Gateway::Options gateway{};  // the core fills in the guard
+  Gateway::Options gateway{};  // the core fills in the guard and the tracer
   RequestOptions requests{};   // the core fills in the limits
   // No message could carry a larger command, however far an operator raises the cluster's limit.
   size_t largest_command_bytes = SIZE_MAX;

@@ -58,6 +58,7 @@ absl::Status ServerCore::StartNode(const node::NodeOptions& node_options) {
                                     .logger = env_.logger,
                                     .authorizer = guard_,
                                     .stages = env_.stages,
+                                    .tracer = env_.tracer,
                                     .metrics = &env_.metrics,
                                     .seed = env_.draw_seed(),
                                     .on_fatal = env_.on_fatal};
@@ -87,6 +88,7 @@ void ServerCore::WatchSystemRows(const node::NodeOptions& node_options) {
 void ServerCore::StartGateway(const node::NodeOptions& node_options) {
   Gateway::Options of_gateway = options_.gateway;
   of_gateway.guard = &guard_;
+  of_gateway.tracer = env_.tracer;
   gateway_.emplace(*node_, env_.executor, env_.clock, env_.logger, request_metrics_, of_gateway);
   RequestOptions of_requests = options_.requests;
   of_requests.limits = limits_;

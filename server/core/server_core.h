@@ -34,7 +34,7 @@ namespace flotilla::server {
 // stopped and the ports have dropped their calls and connections.
 class ServerCore {
  public:
-  // All references outlive the core. The first ten are those of node::NodeEnvironment.
+  // All references outlive the core. The first eleven are those of node::NodeEnvironment.
   struct Environment {
     Clock& clock;
     Executor& executor;
@@ -44,6 +44,7 @@ class ServerCore {
     node::PeerTransport& transport;
     Logger& logger;
     node::StageObserver* stages = nullptr;
+    Tracer* tracer = nullptr;
     MetricsRegistry& metrics;
     std::function<void(absl::Status)> on_fatal;
 

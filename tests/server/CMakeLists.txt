@@ -12,6 +12,7 @@ flotilla_test(server
     network/http_endpoint_test.cc
     inline_sequences.h
     core/key_counter_test.cc
+    core/key_sampler_test.cc
     network/lasting_names_test.cc
     network/listener_test.cc
     process/log_limit_test.cc
@@ -31,6 +32,7 @@ flotilla_test(server
     process/stage_log_test.cc
     core/step_queue_test.cc
     core/storage_meter_test.cc
+    core/tracer_test.cc
     core/transactions_test.cc
     config/value_text_test.cc
     core/watched_range_test.cc

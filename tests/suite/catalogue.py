@@ -14,7 +14,7 @@ RELEASE = ROOT / "build" / "release"
 INTEGRATION = ROOT / "tests" / "integration"
 # It compiles the client a second time, so it belongs to test-all.
 FETCH_CONTENT = INTEGRATION / "clients" / "test_dependency.py"
-GO_CLIENT = INTEGRATION / "go_client_test.py"
+NEED_GO = (INTEGRATION / "go_client_test.py", INTEGRATION / "tracing" / "tracing_test.py")
 INTEGRATION_SECONDS_MAX = 300
 # These only end a hang. They allow for a slow machine, and for the simulator's idle priority.
 TESTS_SECONDS_MAX = {Lane.FOREGROUND: 600, Lane.BACKGROUND: 1800}
@@ -124,8 +124,8 @@ class Catalogue:
             go_check,
             *(integration(file, self.programs) for file in files if file != FETCH_CONTENT),
             # The check fills Go's build cache.
-            dataclasses.replace(integration(GO_CLIENT, self.programs),
-                                needs=[self.programs, go_check]),
+            *(dataclasses.replace(integration(file, self.programs), needs=[self.programs, go_check])
+              for file in NEED_GO),
             Job("docs", "make docs-test", ["scripts/run", "docs-test"], Result.ONE_TEST,
                 needs=[self.everything], seconds_max=INTEGRATION_SECONDS_MAX, may_skip=True),
             chaos, *python_tests(self.everything),

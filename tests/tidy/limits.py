@@ -64,7 +64,10 @@ FIXED = {
         kRetainedHookIntervalMin kScannedBytesPerHook kSchedulingDelaysPerSync kSessionTimeSteps
         kShareOfTheWay kSlowDiskFactor kSteadyAfter kSteadySpans kStepBytes kStepLimitPerHoldLimit
         kUsualStartBytes kUsualTables kWrite kWritesPerCheck compaction_plan.kMiB
-        skipped_rows.kGoldenRatio space_reclaimer.kPause""",
+        skipped_rows.kGoldenRatio space_reclaimer.kPause kContinuedPerSampled""",
+    "it only shapes a report for operators, which no simulated client asks for": """
+        kDefaultHotKeys kMaxHotKeys kWorkPerSample kWorkPerStride key_sampler.kMaxBytes
+        key_sampler.kMaxKeys key_sampler.kWindow""",
     "a divisor on the path of every request": "kGetsPerCountedSeek deadline_wheel.kBuckets",
 }
 

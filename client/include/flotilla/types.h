@@ -47,7 +47,7 @@ enum class ReadLevel : uint8_t {
 struct ReadOptions {
   ReadLevel level = ReadLevel::kLinearizable;
   std::chrono::milliseconds timeout{0};  // includes retries; 0: the client's default
-  std::string traceparent{};             // W3C trace context, for the server's logs
+  std::string traceparent{};             // W3C trace context (docs/tracing.md)
   // BatchGet reads the keys of all slots at one moment. Such a read cannot be stale.
   bool snapshot = false;
   internal::AwaitCheck await_check{};

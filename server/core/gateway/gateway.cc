@@ -158,6 +158,8 @@ void Gateway::Run(ClientOperation operation, const std::shared_ptr<AnswerSink>& 
     if (auto over = Charge(*request.quota, operation))
       return RefuseAfterDelay(context, of_request.deadline, *std::move(over), sink);
   }
+  key_sampler_.Count(operation);
+  if (options_.tracer != nullptr) StartSpan(context, of_request, request);
   if (operation.snapshot != nullptr && context.kind == kKindOf<kv::redis::ReadCall>) {
     RedirectToView(operation.snapshot->snapshot, std::get<node::ReadRequest>(operation.request));
   } else if (operation.snapshot != nullptr) {
@@ -181,6 +183,14 @@ void Gateway::Run(ClientOperation operation, const std::shared_ptr<AnswerSink>& 
   }
   if (write != nullptr) return node_.Write(std::move(*write), std::move(done));
   node_.Read(std::move(*read), std::move(done));
+}
+
+void Gateway::StartSpan(const AnswerContext& answer, node::RequestContext& context,
+                        InFlight& request) {
+  request.span = options_.tracer->Start(answer, context);
+  // If the request is slow, the log names the trace that the node has started for it.
+  if (request.span != nullptr && request.span->span.parent == 0)
+    request.traceparent = context.traceparent;
 }
 
 void Gateway::RunOnSnapshot(ClientOperation operation, InFlight request,
@@ -324,6 +334,8 @@ void Gateway::Deliver(ClientAnswer&& answer, const InFlight& request, AnswerSink
   const Duration duration = now - answer.context.received;
   metrics_.CountAnswer(kind, duration, ErrorOf(answer));
   if (duration > options_.slow_request) LogSlow(answer, duration, request);
+  if (request.span != nullptr)
+    options_.tracer->Finish(*request.span, MilestonesOf(answer), ErrorOf(answer));
   sink.OnAnswer(std::move(answer));
 }
 

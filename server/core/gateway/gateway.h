@@ -23,8 +23,10 @@
 #include "server/core/access/auth_context.h"
 #include "server/core/codec/client_operation.h"
 #include "server/core/gateway/answer_budget.h"
+#include "server/core/gateway/key_sampler.h"
 #include "server/core/gateway/request_metrics.h"
 #include "server/core/gateway/slow_requests.h"
+#include "server/core/gateway/tracer.h"
 
 namespace flotilla::server {
 
@@ -71,7 +73,8 @@ class Gateway {
     size_t max_unsent_bytes = 256 << 20;
     // A request that takes longer is logged.
     Duration slow_request = std::chrono::seconds(1);
-    Guard* guard = nullptr;  // null: there are no users
+    Guard* guard = nullptr;    // null: there are no users
+    Tracer* tracer = nullptr;  // null: nothing is traced
   };
   // All references outlive the gateway, which outlives every submitted operation.
   Gateway(node::Node& node, Executor& executor, Clock& clock, Logger& logger,
@@ -93,6 +96,7 @@ class Gateway {
   RequestMetrics& metrics() { return metrics_; }
   AnswerBudget& budget() { return budget_; }
   const SlowRequests& slow_requests() const { return slow_requests_; }
+  KeySampler& key_sampler() { return key_sampler_; }
 
  private:
   FLOTILLA_LIMIT(uint64_t, kSlowLinesPerSecond, 10, 1);
@@ -102,9 +106,12 @@ class Gateway {
     SharedBytes request_id;
     SharedBytes traceparent;
     UserQuota* quota = nullptr;  // is charged for the answer; null if the user has no limits
+    // Null unless the request is traced.
+    std::unique_ptr<OpenSpan> span{};
   };
 
   void Run(ClientOperation operation, const std::shared_ptr<AnswerSink>& sink);
+  void StartSpan(const AnswerContext& answer, node::RequestContext& context, InFlight& request);
   void RunOnSnapshot(ClientOperation operation, InFlight request,
                      const std::shared_ptr<AnswerSink>& sink);
   // Charges the operation to the user's quota, or returns the refusal.
@@ -129,6 +136,7 @@ class Gateway {
   ClusterId cluster_;
   LogLimit slow_lines_{kSlowLinesPerSecond};
   SlowRequests slow_requests_;
+  KeySampler key_sampler_{options_.guard};
   AnswerBudget budget_{options_.max_unsent_bytes};
 };
 

@@ -14,12 +14,12 @@ struct StageEnd {
 
 std::vector<StageEnd> PathOf(OperationKind kind, const node::Milestones& passed) {
   if (!passed.forwarded_to.is_none()) return {{"queue", passed.begun}, {"forward"}};
-  if (IsRead(kind)) return {{"queue", passed.begun}, {"read_index", passed.agreed}, {"read"}};
+  // A read of several shards at one moment runs as a transaction.
+  if (IsRead(kind) && passed.synced == MonoTime())
+    return {{"queue", passed.begun}, {"read_index", passed.agreed}, {"read"}};
   // Disk and followers work at once. The followers are charged with what they take longer.
-  return {{"queue", passed.begun},
-          {"log_sync", passed.synced},
-          {"replication", passed.agreed},
-          {"apply"}};
+  return {{"queue", passed.begun},  {"log_sync", passed.synced}, {"replication", passed.agreed},
+          {"apply", passed.locked}, {"prepare", passed.voted},   {"commit"}};
 }
 
 }  // namespace
