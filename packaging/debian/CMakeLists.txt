@@ -13,7 +13,7 @@ install(TARGETS flotillad RUNTIME ${server})
 install(FILES flotilla.service flotilla@.service flotilla.slice DESTINATION /lib/systemd/system
   ${server})
 install(FILES flotilla.yaml DESTINATION /etc/flotilla ${server})
-install(FILES ../monitoring/alerts.yml ../monitoring/dashboard.json
+install(FILES ../monitoring/alerts.yml ../monitoring/objectives.yml ../monitoring/dashboard.json
   DESTINATION share/flotilla/monitoring ${server})
 install(FILES ${CMAKE_CURRENT_BINARY_DIR}/flotillad.1.gz DESTINATION share/man/man1 ${server})
 

@@ -1,5 +1,6 @@
 #include "server/core/gateway/request_metrics.h"
 
+#include <chrono>
 #include <string>
 
 namespace flotilla::server {
@@ -7,7 +8,9 @@ namespace flotilla::server {
 RequestMetrics::RequestMetrics(MetricsRegistry& registry)
     : streams_(registry.AddGauge("flotilla_pipeline_streams", "Open Pipeline streams.")),
       lock_waits_(registry.AddHistogram("flotilla_lock_wait_seconds",
-                                        "Time that a request for a lock has spent in its queue.")) {
+                                        "Time that a request for a lock has spent in its queue.")),
+      short_timeouts_(registry.AddCounter("flotilla_request_short_timeouts_total",
+                                          "Operations whose deadline passed within 10 ms.")) {
   for (int i = 0; i < kOperationKinds; ++i) {
     const auto kind = static_cast<OperationKind>(i);
     if (!IsForClients(kind)) continue;
@@ -26,6 +29,9 @@ void RequestMetrics::CountAnswer(OperationKind kind, Duration duration, const no
   Histogram* const seconds = seconds_[static_cast<size_t>(kind)];
   if (seconds != nullptr) seconds->Observe(duration);
   if (error.ok()) return;
+  // The availability objective takes such a deadline for the caller's mistake.
+  if (error.reason == node::Reason::kDeadlineExceeded && duration < std::chrono::milliseconds(10))
+    short_timeouts_.Add();
   // A peer of a newer release may give a reason that has no counter here.
   const auto reason = static_cast<size_t>(error.reason);
   failures_[reason < failures_.size() ? reason : 0]->Add();

@@ -36,6 +36,7 @@ class RequestMetrics {
   std::array<Counter*, node::kReasonCount> failures_{};
   Gauge& streams_;
   Histogram& lock_waits_;
+  Counter& short_timeouts_;
 };
 
 }  // namespace flotilla::server

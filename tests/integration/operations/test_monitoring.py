@@ -5,23 +5,28 @@ import json
 import pathlib
 import re
 import subprocess
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 
 import jsonschema
 import pytest
 import yaml
 
 import prometheus
-from chaos.clusters.grpc_cluster import GrpcCluster
+from chaos.clusters.grpc_cluster import ONE_SHARD, GrpcCluster
+from chaos.clusters.processes import wait_until
 from chaos.clusters.python_api import SOURCE
 from prometheus import Prometheus
 from shell import Shell
+from web import call
 
 FOLDER = SOURCE / "packaging/monitoring"
 RULES = yaml.safe_load((FOLDER / "alerts.yml").read_text())["groups"][0]["rules"]
+OBJECTIVES = yaml.safe_load((FOLDER / "objectives.yml").read_text())["groups"][0]["rules"]
+ALERTS = [rule for rule in RULES + OBJECTIVES if "alert" in rule]
+CASES = ("alerts_test.yml", "objectives_test.yml")
 DASHBOARD = json.loads((FOLDER / "dashboard.json").read_text())
 TARGETS = [target for panel in DASHBOARD["panels"] for target in panel.get("targets", ())]
-SELECTOR = re.compile(r"\b(?:up|(?:flotilla|process)_\w+)\b(?:\{[^}]*\})?")
+SELECTOR = re.compile(r"(?<!:)\b(?:up|(?:flotilla|process)_\w+)\b(?:\{[^}]*\})?")
 INSTALLED_PAGES = "file:///usr/share/doc/flotilla/docs/"
 
 
@@ -47,8 +52,11 @@ def scraper(program: pathlib.Path,
                   "flotilla user add root --role admin --no-password; flotilla auth enable;"
                   "flotilla user add scraper --no-password;"
                   "flotilla user token create scraper >token; flotilla backup create backup")
+        # No test can wait for the rules' own interval of a minute.
+        (folder / "objectives.yml").write_text(
+            json.dumps({"groups": [{"name": "objectives", "interval": "1s", "rules": OBJECTIVES}]}))
         server = Prometheus(folder, {
-            "rule_files": [str(FOLDER / "alerts.yml")],
+            "rule_files": [str(FOLDER / "alerts.yml"), "objectives.yml"],
             "scrape_configs": [{
                 "job_name": "flotilla", "scrape_interval": "1s", "scheme": "https",
                 "tls_config": {"ca_file": "certs/ca.crt"},
@@ -63,21 +71,22 @@ def scraper(program: pathlib.Path,
 
 
 def test_promtool_accepts_the_rules_and_their_cases() -> None:
-    promtool("check", "rules", "--lint-fatal", "alerts.yml")
-    promtool("test", "rules", "alerts_test.yml")
+    promtool("check", "rules", "--lint-fatal", "alerts.yml", "objectives.yml")
+    promtool("test", "rules", *CASES)
 
 
 def test_every_alert_has_a_firing_and_a_quiet_case() -> None:
-    tests = yaml.safe_load((FOLDER / "alerts_test.yml").read_text())["tests"]
+    tests = [test for file in CASES
+             for test in yaml.safe_load((FOLDER / file).read_text())["tests"]]
     cases = {(case["alertname"], bool(case["exp_alerts"]))
-             for test in tests for case in test["alert_rule_test"]}
-    assert cases == set(itertools.product((rule["alert"] for rule in RULES), (True, False)))
+             for test in tests for case in test.get("alert_rule_test", ())}
+    assert cases == set(itertools.product((rule["alert"] for rule in ALERTS), (True, False)))
 
 
 def test_every_alert_links_its_page_and_every_page_has_its_alert() -> None:
     overview = (SOURCE / "docs/monitoring.md").read_text()
     pages = set()
-    for rule in RULES:
+    for rule in ALERTS:
         page = rule["annotations"]["runbook_url"].removeprefix(INSTALLED_PAGES)
         headings = re.findall(r"^#+ (.*)", (SOURCE / "docs" / page).read_text(), re.MULTILINE)
         assert headings == [rule["alert"], "Meaning", "What to look at", "What to do"]
@@ -99,17 +108,45 @@ def test_the_dashboard_fits_its_schema_and_its_grid() -> None:
     assert set(re.findall(r"\$\{?([a-z]\w*)", json.dumps(DASHBOARD))) == declared
 
 
+def require_exported(scraper: Prometheus, selector: str) -> set[str]:
+    """Returns the names of the series' labels."""
+    for label, choices in re.findall(r'(\w+)[=!]~"([\w|]+)"', selector):
+        exported = scraper.await_data(selector.partition("{")[0])
+        assert set(choices.split("|")) <= {each["metric"][label] for each in exported}
+    return set(scraper.await_data(selector)[0]["metric"])
+
+
+def test_the_objectives_get_their_series_from_real_nodes(scraper: Prometheus) -> None:
+    for rule in (each for each in OBJECTIVES if "record" in each):
+        for selector in SELECTOR.findall(rule["expr"]):
+            require_exported(scraper, selector)
+        scraper.await_data(rule["record"])
+    scraper.await_data('job:flotilla_bad:ratio{objective="availability"} < 0.1')
+    scraper.await_data("count(job:flotilla_error_budget_left:30d <= 1) == 2")
+
+
+def test_only_a_tiny_timeout_is_the_callers_fault(make_cluster: Callable[..., GrpcCluster]) -> None:
+    cluster = make_cluster(2, [*ONE_SHARD, "--http.keys"]).start()
+    leader, follower = cluster.leader_first()
+    follower.kill()
+
+    def is_excused(timeout: str) -> bool:
+        assert call(leader, "PUT", f"/v1/keys/k?timeout={timeout}", b"v").status == 504
+        return "\nflotilla_request_short_timeouts_total 0\n" not in leader.get_page("/metrics")[1]
+
+    assert not is_excused("100ms")
+    # A loaded machine may notice the deadline late.
+    wait_until(lambda: is_excused("1ms"), "the timeout counts as short")
+
+
 def test_real_nodes_export_all_that_the_rules_select(scraper: Prometheus) -> None:
     for rule in RULES:
         selectors = SELECTOR.findall(rule["expr"])
         assert selectors, rule["alert"]
         for selector in selectors:
-            series = scraper.await_data(selector)
-            for label, choices in re.findall(r'(\w+)[=!]~"([\w|]+)"', selector):
-                exported = scraper.await_data(selector.partition("{")[0])
-                assert set(choices.split("|")) <= {each["metric"][label] for each in exported}
+            labels = require_exported(scraper, selector)
         named = re.findall(r"\$labels\.(\w+)", rule["annotations"]["summary"])
-        assert set(named) <= set(series[0]["metric"]), rule["alert"]
+        assert set(named) <= labels, rule["alert"]
 
 
 def test_no_rule_holds_on_a_healthy_cluster(scraper: Prometheus) -> None:
