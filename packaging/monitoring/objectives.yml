@@ -51,14 +51,15 @@ groups:
       # All minutes weigh the same. Callers send far fewer requests while they wait for timeouts, so
       # a ratio of the requests in a whole window would hide an outage. An average would let the
       # first samples of a new Prometheus stand for the whole window, so these are sums.
+      # The short ranges end between two samples, because Prometheus 2 includes both ends.
       - record: job:flotilla_burn_rate:1m
         expr: job:flotilla_bad:ratio / on (objective) group_left () (1 - flotilla:objective:ratio)
       - record: job:flotilla_burn_rate:5m
-        expr: sum_over_time(job:flotilla_burn_rate:1m[5m]) / 5
+        expr: sum_over_time(job:flotilla_burn_rate:1m[4m30s]) / 5
       - record: job:flotilla_burn_rate:30m
-        expr: sum_over_time(job:flotilla_burn_rate:1m[30m]) / 30
+        expr: sum_over_time(job:flotilla_burn_rate:1m[29m30s]) / 30
       - record: job:flotilla_burn_rate:1h
-        expr: sum_over_time(job:flotilla_burn_rate:1m[1h]) / 60
+        expr: sum_over_time(job:flotilla_burn_rate:1m[59m30s]) / 60
       - record: job:flotilla_burn_rate:6h
         expr: sum_over_time(job:flotilla_burn_rate:1m[6h]) / (6 * 60)
       - record: job:flotilla_burn_rate:3d

@@ -49,6 +49,10 @@ tests:
     alert_rule_test:
       - {alertname: *fast, eval_time: 210m, exp_alerts: []}
       - {alertname: *fast, eval_time: 225m, exp_alerts: *unavailable}
+    promql_expr_test:
+      - expr: round(job:flotilla_burn_rate:5m)
+        eval_time: 1h
+        exp_samples: [{labels: '{job="flotilla",objective="availability"}', value: 10}]
 
   - name: one failure in two hundred only warns
     interval: 1m
