@@ -101,9 +101,17 @@ class Importer {
     uint64_t records = 0;
     HashSequence hashes;
     for (Record record; reader->Read(record);) {
+      // A slow pipe's first record may come after the preview.
+      if (!has_previewed_records_ && pass == ByteSource::Pass::kFinal) {
+        if (auto foreign = reader->RefuseForeign()) return foreign;
+      }
       if (++records <= arguments_.input.skip) continue;
       hashes.Check(record);
       if (!take(record)) return std::nullopt;
+    }
+    if (pass == ByteSource::Pass::kPreview) {
+      has_previewed_records_ = records > 0;
+      if (auto foreign = reader->RefuseForeign()) return foreign;
     }
     if (!text.has_read_all()) return text.flaw();
     notes_ = reader->notes();
@@ -206,9 +214,11 @@ class Importer {
 
   ExitCode Report(const Flaw& flaw) {
     if (bytes_.failed()) return context_.Report("import", Status(StatusCode::kInternal, flaw.why));
-    return ReportWriteError(
+    const ExitCode code = ReportWriteError(
         err_, flaw.line == 0 ? "import" : "import, line " + std::to_string(flaw.line),
         Status(StatusCode::kInvalidArgument, flaw.why, reason::kInvalidRequest), flaw.advice);
+    if (!flaw.alternative.empty()) err_ << "more:  " << flaw.alternative << "\n";
+    return code;
   }
 
   ExitCode AdviseSkip(ExitCode code, uint64_t stored, bool record_is_bad) {
@@ -234,6 +244,7 @@ class Importer {
   std::ostream& err_;
   ByteSource bytes_;
   InputForm form_;
+  bool has_previewed_records_ = false;
   std::set<std::string> notes_;  // of the last whole pass
 };
 

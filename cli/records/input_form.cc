@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "cli/records/delimiter.h"
+#include "cli/records/foreign_data.h"
 #include "cli/records/heading.h"
 #include "cli/records/tab_dialect.h"
 #include "cli/records/table_reader.h"
@@ -37,12 +38,18 @@ std::optional<Flaw> InputForm::Detect() {
   if (auto flaw = ChooseEncoding()) return flaw;
   ReadPreamble();
   const std::string start(TextReader(source_).Peek(kSampleBytes));
+  // PowerShell turns whatever it redirects into UTF-16.
+  if (auto flaw = RefuseDatabaseFile(start)) return flaw;
   if (options_.format == RecordFormat::kJson) {
     json_ = DetectJson(start).value_or(JsonLayout::kLines);
   } else if (!options_.format.has_value() && !options_.delimiter.has_value()) {
     json_ = DetectJson(start);
   }
-  if (json_.has_value()) return std::nullopt;
+  if (json_.has_value()) return RefuseEtcdResponse(start);
+  // A warning of etcdctl or kubectl may come before the response.
+  if (const size_t end = start.find("\n{"); end != std::string::npos && !options_.format) {
+    if (auto flaw = RefuseEtcdResponse(std::string_view(start).substr(end))) return flaw;
+  }
   if (auto flaw = ChooseDelimiter(start)) return flaw;
   return ChooseDialect(start);
 }
@@ -50,6 +57,7 @@ std::optional<Flaw> InputForm::Detect() {
 std::optional<Flaw> InputForm::ChooseEncoding() {
   source_.bytes.Rewind(ByteSource::Pass::kPreview);
   const std::string_view start = source_.bytes.Read();
+  if (auto flaw = RefuseDatabaseFile(start)) return flaw;
   dialect_.binary = options_.encoding == "binary";
   // A mark outranks the option, as it does in browsers.
   const std::optional<std::string> marked = dialect_.binary ? std::nullopt : DetectEncoding(start);

@@ -92,11 +92,15 @@ JsonReader::JsonReader(TextReader& text, JsonLayout layout, const InputOptions& 
     : text_(text),
       layout_(layout),
       key_field_(options.key_column.value_or("key")),
-      value_field_(options.value_column.value_or("value")) {}
+      value_field_(options.value_column.value_or("value")),
+      detects_etcd_(!options.chooses_columns()) {}
 
 bool JsonReader::Read(Record& record) {
   const bool found = layout_ == JsonLayout::kLines ? ReadLine() : FindObject() && ReadObject();
-  if (!found) return false;
+  if (!found) {
+    etcd_.AddNotes(notes_);
+    return false;
+  }
   record = {.line = object_.number,
             .input_bytes = object_.text.size() + (object_.end == "\r\n" ? 2 : 1)};
   Parse(record);
@@ -171,6 +175,7 @@ void JsonReader::Parse(Record& record) {
     return;
   }
   CountMarks(object, marks_);
+  if (detects_etcd_ && marks_.begins == 0) etcd_.Observe(object);
   StatusOr<std::string> key = FieldOf(object, key_field_);
   // A record with other names comes from another program, whose fields mean what it likes.
   const bool has_own_names = key_field_ == "key" && value_field_ == "value";

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <string_view>
 
+#include "cli/records/foreign_data.h"
 #include "cli/records/record_reader.h"
 #include "cli/records/text_reader.h"
 
@@ -23,6 +24,7 @@ class JsonReader final : public RecordReader {
   JsonReader(TextReader& text, JsonLayout layout, const InputOptions& options);
 
   bool Read(Record& record) override;
+  std::optional<Flaw> RefuseForeign() const override { return etcd_.Refusal(); }
 
  private:
   enum class Place : uint8_t { kOutside, kArrayStart, kAfterElement, kAfterComma };
@@ -36,6 +38,8 @@ class JsonReader final : public RecordReader {
   const JsonLayout layout_;
   const std::string key_field_;
   const std::string value_field_;
+  const bool detects_etcd_;  // false if the user has named the fields
+  EtcdRecordDetector etcd_;
   Place place_ = Place::kOutside;
   Line object_;
 };

@@ -23,6 +23,7 @@ struct Flaw {
   uint64_t line = 0;  // 0: the input as a whole
   std::string why;
   std::string advice;
+  std::string alternative{};  // further advice, or empty
 };
 
 inline constexpr const char* kExpiryField = "expire_time_ms";

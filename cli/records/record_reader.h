@@ -2,6 +2,7 @@
 #ifndef FLOTILLA_CLI_RECORDS_RECORD_READER_H_
 #define FLOTILLA_CLI_RECORDS_RECORD_READER_H_
 
+#include <optional>
 #include <set>
 #include <string>
 
@@ -16,6 +17,8 @@ class RecordReader {
 
   // Returns false at the end of the pass. The text's reader then has the flaw, if one ended it.
   virtual bool Read(Record& record) = 0;
+  // Returns a flaw if the records so far are well-formed, but another program's.
+  virtual std::optional<Flaw> RefuseForeign() const { return std::nullopt; }
 
   const ExportMarks& marks() const { return marks_; }
   // The choices that the user should hear about, each with the option that overrules it.
