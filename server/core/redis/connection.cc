@@ -28,6 +28,15 @@ bool NeedsNoLogin(const std::string& name) {
   return name == "auth" || name == "hello" || name == "quit" || name == "reset";
 }
 
+constexpr const char* kOtherDatabase =
+    "-ERR this connection asked for a database that does not exist; send SELECT 0 to write to "
+    "database 0, or see flotilla copy --help to move data in\r\n";
+
+bool MayWriteToSelectedDatabase(const Lookup& found, const std::string& name) {
+  if (found.on_keys != nullptr) return found.on_keys->Has(kv::redis::kWrites);
+  return name == "flushdb" || name == "eval" || name == "evalsha";
+}
+
 }  // namespace
 
 RedisConnection::RedisConnection(Service& service, std::string address, Task on_progress,
@@ -186,6 +195,8 @@ bool RedisConnection::Dispatch(Parsed& parsed) {
     if (!refusal.has_value()) refusal = RefuseStatus(client_, words);
     if (refusal.has_value()) {
       found = {.error = *std::move(refusal)};
+    } else if (client_.wants_other_database && MayWriteToSelectedDatabase(found, words[0])) {
+      found = {.error = kOtherDatabase};
     } else if (!HasMemoryFor(found, parsed)) {
       found = {.error = kNoMemoryForInput};
     }

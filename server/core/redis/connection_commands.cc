@@ -68,8 +68,10 @@ void Hello(Client& client, const Words& words, ReplyTo done) {
         });
 }
 
-Reply Select(Client& /*client*/, const Words& words) {
-  if (!ParseDecimal(words[1]).has_value()) return kNotAnInteger;
+Reply Select(Client& client, const Words& words) {
+  const std::optional<int64_t> database = ParseDecimal(words[1]);
+  if (!database.has_value()) return kNotAnInteger;
+  if (*database >= 0) client.wants_other_database = *database > 0;
   return words[1] == "0" ? kOk : Error("ERR SELECT is not allowed in cluster mode");
 }
 
@@ -96,7 +98,7 @@ Reply Quit(Client& client, const Words& /*words*/) {
 Reply Reset(Client& client, const Words& /*words*/) {
   LogOut(client);
   client.name.clear();
-  client.resp3 = client.watch_failed = false;
+  client.resp3 = client.watch_failed = client.wants_other_database = false;
   client.redirect = client.RedirectsByDefault();
   client.read_level = node::ReadLevel::kLinearizable;
   client.transaction.reset();

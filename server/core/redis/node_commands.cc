@@ -11,6 +11,13 @@ namespace {
 constexpr size_t kQuotedBytesMax = 128;
 
 Reply UnknownCommand(const Words& words) {
+  for (const char* moves_data :
+       {"restore", "restore-asking", "migrate", "dump", "replicaof", "slaveof", "sync", "psync"}) {
+    if (!Is(words[0], moves_data)) continue;
+    return Error(absl::StrCat("ERR unknown command '", words[0],
+                              "', use 'flotilla copy --from redis://HOST:PORT' to move data in, or "
+                              "'flotilla export' to move it out; see docs/migration.md"));
+  }
   std::string arguments;
   for (size_t i = 1; i < words.size() && arguments.size() < kQuotedBytesMax; ++i) {
     absl::StrAppend(&arguments, "'", words[i].substr(0, kQuotedBytesMax - arguments.size()), "' ");

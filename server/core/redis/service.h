@@ -108,6 +108,7 @@ struct Transaction {
   size_t bytes = 0;       // of all commands, also the refused ones
   size_t kept_bytes = 0;  // of `commands`
   bool has_error = false;
+  bool began_in_other_database = false;  // DISCARD undoes a queued SELECT
 };
 
 // The state of one connection that commands can read and change.
@@ -140,6 +141,9 @@ struct Client {
   bool redirect = RedirectsByDefault();
   node::ReadLevel read_level = node::ReadLevel::kLinearizable;
   bool quits = false;
+  // The last SELECT named a database other than 0. Some clients ignore its error, and their writes
+  // would then replace the keys of database 0.
+  bool wants_other_database = false;
   std::optional<Transaction> transaction;
   std::vector<kv::redis::WatchedKey> watched;
   bool watch_failed = false;

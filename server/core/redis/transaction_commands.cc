@@ -16,7 +16,7 @@ namespace {
 
 Reply Multi(Client& client, const Words& /*words*/) {
   if (client.transaction.has_value()) return Error("ERR MULTI calls can not be nested");
-  client.transaction.emplace();
+  client.transaction.emplace().began_in_other_database = client.wants_other_database;
   return kOk;
 }
 
@@ -28,6 +28,7 @@ Reply Unwatch(Client& client, const Words& /*words*/) {
 
 Reply Discard(Client& client, const Words& words) {
   if (!client.transaction.has_value()) return Error("ERR DISCARD without MULTI");
+  client.wants_other_database = client.transaction->began_in_other_database;
   client.transaction.reset();
   return Unwatch(client, words);
 }
@@ -105,6 +106,8 @@ std::span<const NodeCommand> TransactionCommands() { return kTransactionCommands
 Reply Enqueue(Client& client, const Lookup& found, Words words) {
   Transaction& transaction = *client.transaction;
   transaction.bytes += BytesOf(words);
+  // EXEC answers a SELECT only after the writes behind it have run, so it must take effect now.
+  if (found.on_node != nullptr && words[0] == "select") found.on_node->answer(client, words);
   std::optional<Reply> refusal;
   if (transaction.bytes > client.service.options.limits->max_command_bytes) {
     refusal = Error("ERR the transaction exceeds max-command-size");
