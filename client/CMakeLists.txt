@@ -61,6 +61,7 @@ flotilla_library(client_core
     shell/handles/lock_wait.cc
     shell/handles/mirror_state.cc
     shell/handles/observer.cc
+    shell/handles/transact_workers.cc
     shell/handles/watch_state.cc
     shell/handles/future.cc
     shell/scan.cc
@@ -113,6 +114,7 @@ flotilla_library(client_core
     shell/handles/lease_state.h
     shell/handles/lock_wait.h
     shell/handles/mirror_state.h
+    shell/handles/transact_workers.h
     shell/handles/waiting.h
     shell/handles/watch_state.h
     shell/request_rules.h

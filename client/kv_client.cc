@@ -24,7 +24,7 @@ Status MissingResult() {
 
 uint16_t HashSlot(std::string_view key) { return sharding::SlotOf(key).value; }
 
-KvClient::~KvClient() = default;
+KvClient::~KvClient() { CloseTransactions(); }
 
 StatusOr<uint64_t> KvClient::Count(const KeyRange& range, ScanOptions options) {
   uint64_t count = 0;

@@ -23,6 +23,7 @@
 #include "client/shell/grpc_watch_channel.h"
 #include "client/shell/handles/blocking.h"
 #include "client/shell/handles/coordinator.h"
+#include "client/shell/handles/transact_workers.h"
 #include "client/shell/request_rules.h"
 #include "client/shell/ttl_checks.h"
 
@@ -95,10 +96,15 @@ class Client::Impl {
     loop_.Start();
   }
 
-  ~Impl() {
+  // Fails all pending and later calls. The loop keeps running to deliver those results.
+  void Close() {
     coordinator_->Close(kRevocationTime);
+    loop_.Post([this] { core_->Close(); });
+  }
+
+  // Requires Close.
+  ~Impl() {
     loop_.Stop([this] {
-      core_->Close();
       // Continuations may have made new calls; those end at once.
       while (Turn()) {
       }
@@ -153,6 +159,7 @@ class Client::Impl {
     if (!std::exchange(has_coordinated_, true)) loop_.Wake();
     return coordinator_;
   }
+  Executor& executor() { return loop_; }
   void set_owner(const KvClient* owner) { owner_ = owner; }
 
  private:
@@ -270,8 +277,16 @@ StatusOr<std::unique_ptr<Client>> Client::Connect(std::string_view endpoints,
   return std::unique_ptr<Client>(new Client(std::move(impl)));
 }
 
-Client::Client(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) { impl_->set_owner(this); }
-Client::~Client() = default;
+Client::Client(std::unique_ptr<Impl> impl)
+    : KvClient(std::make_shared<internal::TransactWorkers>(&impl->executor())),
+      impl_(std::move(impl)) {
+  impl_->set_owner(this);
+}
+
+Client::~Client() {
+  impl_->Close();
+  CloseTransactions();
+}
 
 ClusterStatus Client::DescribeCluster(std::chrono::milliseconds timeout) {
   return client::AskAllNodes(impl_->endpoints(), impl_->login(), client::AtMostAYear(timeout));

@@ -55,6 +55,7 @@ flotilla_test(client_grpc
     contract/kv_client_contract_transactions.cc
     contract/kv_client_contract_test.cc
     login_test.cc
+    transact_async_test.cc
     coordination/watch_channel_test.cc
   DEPS
     flotilla::client

@@ -314,6 +314,17 @@ TEST_F(TransactTest, AScanClosesItsSnapshotUnlessItHasFailed) {
   EXPECT_EQ(resumed(token), "");
 }
 
+TEST_F(TransactTest, TheFakeFinishesTransactAsyncWithItsRetriesBeforeItReturns) {
+  int runs = 0;
+  Future<Status> copied = kv_.TransactAsync([&](Tx& tx) {
+    tx.Put("copy", tx.Get("b")->value);
+    return ++runs == 1 ? kv_.Put("b", "2").status() : Status();
+  });
+  ASSERT_TRUE(copied.ready());
+  EXPECT_TRUE(copied.get().ok());
+  EXPECT_EQ(kv_.Get("copy")->value, "2");
+}
+
 TEST_F(TransactTest, TheExamplesOfTheManualWork) {
   KvClient& client = kv_;
   ASSERT_TRUE(

@@ -3,6 +3,7 @@
 // If the operand of co_await initializes a struct with braces, that compiler builds each member
 // elsewhere, copies its bytes into the struct, and destroys both. A string does not survive that.
 // The asynchronous calls therefore write their default arguments as Options(), never as {}.
+// The captures of a lambda in that operand are corrupted in the same way.
 #ifndef FLOTILLA_CLIENT_INCLUDE_FLOTILLA_AWAIT_CHECK_H_
 #define FLOTILLA_CLIENT_INCLUDE_FLOTILLA_AWAIT_CHECK_H_
 
@@ -16,8 +17,8 @@ struct AwaitCheck {
   struct Member {
     Member() noexcept {}
     [[gnu::noipa,
-      gnu::warning("this compiler corrupts options that are written in braces inside co_await; "
-                   "put the options or the future in a variable first")]] ~Member() {}
+      gnu::warning("this compiler corrupts options in braces, and captures by value, inside "
+                   "co_await; put the future in a variable first")]] ~Member() {}
   };
   // A union does not destroy its member, so only wrongly compiled code calls ~Member.
   union Holder {

@@ -54,8 +54,8 @@ class FLOTILLA_EXPORT Client final : public KvClient {
 
   // Fails pending calls with reason::kClientClosed; a write that was already sent gets the outcome
   // UNKNOWN. Watches end and leases count as lost, with the same reason; their handles stay usable.
-  // Returns within a second, whatever the network does. No other thread may be inside a call of the
-  // client itself.
+  // Returns within a second, whatever the network does, but waits for running functions of
+  // TransactAsync. No other thread may be inside a call of the client itself.
   ~Client() override;
 
   // Requests the status of every node in parallel.

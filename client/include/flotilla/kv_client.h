@@ -13,6 +13,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <type_traits>
 #include <utility>
 #include <vector>
 
@@ -214,12 +215,30 @@ class FLOTILLA_EXPORT KvClient : public CoordinationClient {
   // An attempt that is going to conflict may read values that never existed together. So an error
   // or exception of the function reaches the caller only once its reads have proved current.
   Status Transact(const TxFunction& function, const TransactOptions& options = {});
+  // Runs Transact on one of the client's worker threads, so continuations and coroutines may call
+  // it. Whatever `function` refers to must last until the future is ready. An exception of the
+  // function becomes an INTERNAL error.
+  Future<Status> TransactAsync(TxFunction function, TransactOptions options = TransactOptions());
+  // The same. It lets g++ 12 warn of a lambda that it would corrupt (await_check.h).
+  template <typename F, typename = std::enable_if_t<!std::is_trivially_destructible_v<F>>>
+  Future<Status> TransactAsync(F&& function, TransactOptions options = TransactOptions(),
+                               const internal::AwaitCheck& /*check*/ = internal::AwaitCheck()) {
+    return TransactAsync(TxFunction(std::forward<F>(function)), std::move(options));
+  }
 
   // Runs Redis commands, such as those on hashes. UNIMPLEMENTED: the node runs an older release, or
   // this client is not a Client.
   Future<StatusOr<RedisResult>> RedisAsync(RedisCall call, RedisOptions options = RedisOptions()) {
     return DoRedis(std::move(call), std::move(options));
   }
+
+ protected:
+  // For the library's own clients. With null, TransactAsync runs on the calling thread.
+  explicit KvClient(std::shared_ptr<internal::TransactWorkers> workers);
+
+  // Fails the calls of TransactAsync that are waiting, and waits for the attempts that are running.
+  // A subclass that may be destroyed during such a call must begin its destructor with this.
+  void CloseTransactions();
 
  private:
   // Users subclass KvClient, so a new call builds on these or has a default implementation.
@@ -247,6 +266,7 @@ class FLOTILLA_EXPORT KvClient : public CoordinationClient {
   virtual Future<Status> DoCloseSnapshot(KeyRange range, ScanOptions options);
 
   std::shared_ptr<internal::AttemptQueue> retry_queue_;  // of Transact
+  std::shared_ptr<internal::TransactWorkers> transact_workers_;
 };
 
 }  // namespace client_v1

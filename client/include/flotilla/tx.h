@@ -16,6 +16,7 @@
 #include <string>
 #include <vector>
 
+#include "flotilla/await_check.h"
 #include "flotilla/export.h"
 #include "flotilla/status.h"
 #include "flotilla/types.h"
@@ -30,6 +31,7 @@ struct TransactOptions {
   uint32_t max_attempts = 0;                  // 0: unlimited
   std::chrono::milliseconds call_timeout{0};  // of each read and commit; 0: the client's default
   std::string traceparent{};
+  internal::AwaitCheck await_check{};
 };
 
 struct TxScanOptions {
@@ -39,6 +41,7 @@ struct TxScanOptions {
 
 namespace internal {
 class AttemptQueue;
+class TransactWorkers;
 class TxAttempt;
 }  // namespace internal
 

@@ -153,7 +153,8 @@ class FakeKvClient::Store : public client::fake::FakeStore {
 FakeKvClient::FakeKvClient()
     : FakeKvClient(std::chrono::system_clock::now().time_since_epoch() /
                    std::chrono::milliseconds(1)) {}
-FakeKvClient::FakeKvClient(uint64_t start_ms) : store_(std::make_unique<Store>(start_ms)) {}
+FakeKvClient::FakeKvClient(uint64_t start_ms)
+    : KvClient(/*workers=*/nullptr), store_(std::make_unique<Store>(start_ms)) {}
 FakeKvClient::~FakeKvClient() = default;
 
 void FakeKvClient::FailNext(Status error) { store_->FailNext(std::move(error)); }

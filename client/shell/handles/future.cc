@@ -73,7 +73,9 @@ void FutureStateBase::Wait() {
   uint32_t phase = phase_.load(std::memory_order_acquire);
   if ((phase & kReady) != 0) return;
   if (client::waiting_is_forbidden) {
-    AbortOnMisuse("a continuation waits for a future that only its own thread can make ready");
+    AbortOnMisuse(
+        "a continuation waits for a future that only its own thread can make ready; after then or "
+        "co_await, use the asynchronous calls, such as GetAsync and TransactAsync");
   }
   phase = phase_.fetch_or(kSleeper, std::memory_order_acq_rel) | kSleeper;
   while ((phase & kReady) == 0) {

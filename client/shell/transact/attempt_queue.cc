@@ -60,6 +60,22 @@ bool AttemptQueue::HasRivalOf(const TxKeys& keys) {
                              [&keys](const Place* place) { return Compete(place->keys_, keys); });
 }
 
+void AttemptQueue::PauseUntil(Clock::time_point end) {
+  MutexLock lock(mu_);
+  while (!closed_ && Clock::now() < end) has_closed_.WaitFor(mu_, end - Clock::now());
+}
+
+void AttemptQueue::Close() {
+  MutexLock lock(mu_);
+  closed_ = true;
+  has_closed_.NotifyAll();
+}
+
+bool AttemptQueue::IsClosed() {
+  MutexLock lock(mu_);
+  return closed_;
+}
+
 void AttemptQueue::Remove(Place& place) {
   const auto found = std::ranges::find(places_, &place);
   if (found == places_.end()) return;

@@ -58,12 +58,19 @@ class AttemptQueue {
   // Whether a call in the queue competes for these keys.
   bool HasRivalOf(const TxKeys& keys);
 
+  // Sleeps until `end`, or until Close.
+  void PauseUntil(Clock::time_point end);
+  void Close();
+  bool IsClosed();
+
  private:
   void Remove(Place& place) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void RemoveOverdue() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
 
   Mutex mu_;
   std::list<Place*> places_ ABSL_GUARDED_BY(mu_);  // oldest first
+  bool closed_ ABSL_GUARDED_BY(mu_) = false;
+  CondVar has_closed_;
 };
 
 }  // namespace internal

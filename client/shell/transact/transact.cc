@@ -1,4 +1,5 @@
-// KvClient::Transact. It sleeps between attempts, which the client's core must not.
+// KvClient::Transact and TransactAsync. They sleep between attempts, which the client's core must
+// not.
 #include <algorithm>
 #include <array>
 #include <chrono>
@@ -8,10 +9,10 @@
 #include <optional>
 #include <random>
 #include <string>
-#include <thread>
 #include <utility>
 
 #include "client/calls/timeouts.h"
+#include "client/shell/handles/transact_workers.h"
 #include "client/shell/transact/attempt_queue.h"
 #include "client/shell/transact/tx_attempt.h"
 #include "flotilla/kv_client.h"
@@ -54,15 +55,37 @@ std::optional<Status> RunAttempt(internal::TxAttempt& attempt, const KvClient::T
   return attempt.Commit();
 }
 
+Status CheckTransact(const KvClient::TxFunction& function, const TransactOptions& options) {
+  if (function != nullptr && options.timeout.count() > 0) return Status();
+  return Status(StatusCode::kInvalidArgument, "Transact needs a function and a positive timeout",
+                reason::kInvalidRequest);
+}
+
+// A Future cannot carry an exception.
+KvClient::TxFunction WithExceptionsAsErrors(KvClient::TxFunction function) {
+  return [function = std::move(function)](Tx& tx) {
+    std::string message = "the transaction's function threw an exception";
+    try {
+      return function(tx);
+    } catch (const std::exception& error) {
+      message.append(": ").append(error.what());
+    } catch (...) {
+      message.append(" of an unknown type");
+    }
+    return Status(StatusCode::kInternal, std::move(message), "INTERNAL");
+  };
+}
+
 }  // namespace
 
-KvClient::KvClient() : retry_queue_(std::make_shared<internal::AttemptQueue>()) {}
+KvClient::KvClient() : KvClient(std::make_shared<internal::TransactWorkers>(nullptr)) {}
+
+KvClient::KvClient(std::shared_ptr<internal::TransactWorkers> workers)
+    : retry_queue_(std::make_shared<internal::AttemptQueue>()),
+      transact_workers_(std::move(workers)) {}
 
 Status KvClient::Transact(const TxFunction& function, const TransactOptions& options) {
-  if (function == nullptr || options.timeout.count() <= 0) {
-    return Status(StatusCode::kInvalidArgument, "Transact needs a function and a positive timeout",
-                  reason::kInvalidRequest);
-  }
+  if (Status bad = CheckTransact(function, options); !bad.ok()) return bad;
   const TransactClock::time_point deadline =
       TransactClock::now() + client::AtMostAYear(options.timeout);
   uint32_t attempts = 0;
@@ -80,12 +103,35 @@ Status KvClient::Transact(const TxFunction& function, const TransactOptions& opt
     std::random_device random;
     std::uniform_int_distribution<TransactClock::rep> pause(
         0, std::min(LongestPause(attempts, now - start), deadline - now).count());
-    std::this_thread::sleep_for(TransactClock::duration(pause(random)));
-  } while (place->AwaitTurn(deadline));
+    retry_queue_->PauseUntil(now + TransactClock::duration(pause(random)));
+  } while (place->AwaitTurn(deadline) && !retry_queue_->IsClosed());
+  if (retry_queue_->IsClosed()) return internal::TransactWorkers::ClosedStatus();
   return Status(StatusCode::kAborted,
                 "other writers changed what the transaction read during each of " +
                     std::to_string(attempts) + " attempts",
                 reason::kConflict);
+}
+
+Future<Status> KvClient::TransactAsync(TxFunction function, TransactOptions options) {
+  if (Status bad = CheckTransact(function, options); !bad.ok())
+    return MakeReadyFuture(std::move(bad));
+  function = WithExceptionsAsErrors(std::move(function));
+  if (transact_workers_ == nullptr) return MakeReadyFuture(Transact(function, options));
+  const TransactClock::time_point deadline =
+      TransactClock::now() + client::AtMostAYear(options.timeout);
+  return transact_workers_->Run([this, deadline, function = std::move(function),
+                                 options = std::move(options)]() mutable {
+    options.timeout = std::chrono::ceil<std::chrono::milliseconds>(deadline - TransactClock::now());
+    if (options.timeout.count() > 0) return Transact(function, options);
+    return Status(StatusCode::kResourceExhausted,
+                  "the timeout passed while the transaction waited for a free thread",
+                  reason::kClientOverloaded);
+  });
+}
+
+void KvClient::CloseTransactions() {
+  retry_queue_->Close();
+  if (transact_workers_ != nullptr) transact_workers_->Close();
 }
 
 }  // namespace client_v1

@@ -77,7 +77,38 @@ Awaiting AwaitLeaseCalls(KvClient& kv) {
   ExpectSuccess(co_await leader->UnlockAsync());
 }
 
+Awaiting CountAfterAnotherCall(KvClient& client) {
+  const std::string key = "count";
+  (void)co_await client.GetAsync(key);
+  flotilla::Status counted = co_await client.TransactAsync([&](flotilla::Tx& tx) {
+    auto count = tx.Get(key);
+    tx.Put(key, std::to_string(count.ok() ? std::stoi(count->value) + 1 : 1));
+    return flotilla::Status();
+  });
+  ExpectSuccess(counted);
+}
+
 }  // namespace
+
+TEST_P(CoordinationContract, CoroutinesThatTransactOnOneKeyLoseNoUpdate) {
+  std::vector<Awaiting> counters(100);  // more than there are worker threads
+  for (Awaiting& counter : counters) counter = CountAfterAnotherCall(kv());
+  for (Awaiting& counter : counters) counter.ended.get();
+  EXPECT_EQ(kv().Get("count")->value, "100");
+}
+
+TEST_P(CoordinationContract, TransactAsyncTurnsAnExceptionIntoAnErrorAndWritesNothing) {
+  const auto throwing = [](Tx& tx) -> Status {
+    tx.Put("a", "1");
+    tx.Increment("b", std::stoi("many"));
+    return {};
+  };
+  const Status status = kv().TransactAsync(throwing).get();
+  EXPECT_TRUE(status.message().ends_with("exception: stoi")) << status;
+  EXPECT_EQ(status.outcome(), Outcome::kNotApplied);
+  EXPECT_EQ(kv().Get("a").status().code(), StatusCode::kNotFound);
+  EXPECT_EQ(kv().TransactAsync(nullptr).get().code(), StatusCode::kInvalidArgument);
+}
 
 TEST_P(CoordinationContract, EveryAsynchronousCallCanBeAwaited) {
   ASSERT_TRUE(AwaitKeyCalls(kv()).ended.wait_for(kLongWait));

@@ -25,6 +25,12 @@ Task Right() {
   (void)co_await future;
   (void)co_await kv.PutAsync("a", "b");
   (void)co_await kv.PutAsync("a", "b", options);
+  const std::string key = "a";
+  const auto named = [key](flotilla::Tx& tx) { return tx.Get(key).status(); };
+  (void)co_await kv.TransactAsync(named);
+  (void)co_await kv.TransactAsync([&](flotilla::Tx& tx) { return tx.Get(key).status(); });
+  auto started = kv.TransactAsync([key](flotilla::Tx& tx) { return tx.Get(key).status(); });
+  (void)co_await started;
 }
 Task Wrong1() { (void)co_await kv.PutAsync("a", "b", {.ttl = 1s}); }
 Task Wrong2() { (void)co_await kv.GetAsync("a", {}); }
@@ -34,6 +40,8 @@ Task Wrong5() { (void)co_await kv.RedisAsync(call, {.timeout = 1s}); }
 Task Wrong6() { (void)co_await kv.GrantLeaseAsync("a", {.ttl = 1s}); }
 Task Wrong7() { (void)co_await kv.LockAsync("a", flotilla::LockOptions{.ttl = 1s}); }
 Task Wrong8() { (void)co_await kv.leases().RevokeAsync("a", {1s, "trace"}); }
+Task Wrong9() { (void)co_await kv.TransactAsync(nullptr, {.timeout = 1s}); }
+Task Wrong10(flotilla::Status s) { (void)co_await kv.TransactAsync([s](auto&) { return s; }); }
 """
 
 
