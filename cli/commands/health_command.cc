@@ -20,11 +20,13 @@ constexpr milliseconds kBetweenLooks{500};
 // Nodes answer at different moments, so a shard that changes its leader meanwhile looks leaderless.
 constexpr milliseconds kBeforeSecondLook{300};
 
+// Scripts may match the words up to "whichever".
 std::string Tolerance(const ClusterHealth& health) {
   if (health.failures_tolerated == 0) return "no further node may fail";
-  const bool one = health.failures_tolerated == 1;
-  return std::to_string(health.failures_tolerated) + (one ? " further node" : " further nodes") +
-         " may fail, whichever";
+  if (health.failures_tolerated == 1)
+    return "1 further node may fail, whichever it is, without causing an outage";
+  return std::to_string(health.failures_tolerated) +
+         " further nodes may fail, whichever they are, without causing an outage";
 }
 
 std::string ToleranceForPeople(const ClusterHealth& health) {

@@ -6,6 +6,8 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/str_join.h"
+#include "absl/strings/str_replace.h"
 #include "cli/commands/conditions.h"
 #include "cli/io/duration_text.h"
 #include "cli/io/entry_fields.h"
@@ -56,7 +58,9 @@ Status CheckFields(const json& object, std::initializer_list<const char*> known)
   for (const auto& [name, value] : object.items()) {
     bool found = false;
     for (const char* field : known) found = found || name == field;
-    if (!found) return Malformed("unknown field \"" + name + "\"");
+    if (found) continue;
+    return Malformed("unknown field \"" + name + "\"; the fields here are \"" +
+                     absl::StrJoin(known, R"(", ")") + "\"");
   }
   return Status();
 }
@@ -201,6 +205,12 @@ Status ParseList(const json& object, const char* name, StatusOr<T> (*parse)(cons
   return Status();
 }
 
+// Nodes call the second branch by its name in the API.
+Status WithElseForOtherwise(const Status& error) {
+  return Status({error.code(), absl::StrReplaceAll(error.message(), {{"`otherwise`", R"("else")"}}),
+                 error.reason(), error.outcome(), error.retry_after(), error.details()});
+}
+
 // `ran` is the branch that the results belong to.
 void PrintAsJson(Context& context, const std::vector<Mutation>& ran, const TxnResult& result) {
   json results = json::array();
@@ -248,6 +258,8 @@ StatusOr<Transaction> ParseTransaction(std::string_view text) {
   if (!decoded.has_value()) return Malformed("the transaction is neither UTF-8 nor UTF-16");
   json object;
   if (Status bad = ParseJson(*decoded, object); !bad.ok()) return bad;
+  if (object.contains("otherwise"))
+    return Malformed(R"(unknown field "otherwise"; the CLI calls this branch "else")");
   if (Status bad = CheckFields(object, {"if", "then", "else"}); !bad.ok()) return bad;
   Transaction transaction;
   Status bad = ParseList<Condition>(object, "if", ParseCondition, transaction.conditions);
@@ -267,7 +279,7 @@ ExitCode RunTxn(Context& context, const TxnArguments& arguments) {
   if (client == nullptr) return kExitUsage;
   if (arguments.current) transaction->ElseGetCurrent();
   auto result = client->Txn(*transaction);
-  if (!result.ok()) return context.ReportWrite("txn", result.status());
+  if (!result.ok()) return context.ReportWrite("txn", WithElseForOtherwise(result.status()));
   const auto& ran = result->conditions_held ? transaction->then : transaction->otherwise;
   (context.WantsJson() ? PrintAsJson : PrintAsText)(context, ran, *result);
   return result->conditions_held ? kExitOk : kExitNotFound;

@@ -22,6 +22,27 @@ TEST_F(CliTest, ATransactionTakesAnyKeysUnlessItHasAnElse) {
   EXPECT_THAT(refused.err, HasSubstr(R"(leave out "else" and --current)"));
 }
 
+TEST_F(CliTest, ErrorsCallTheSecondBranchElse) {
+  EXPECT_THAT(Run({"txn", R"({"otherwise":[]})"}).err, HasSubstr(R"(calls this branch "else")"));
+  EXPECT_THAT(Run({"txn", R"({"failure":[]})"}).err, HasSubstr(R"("if", "then", "else")"));
+  for (const char* refused : {R"({"then":[{"get":"a"}],"else":[{"get":"b"}]})",
+                              R"({"if":[{"range_count":0,"prefix":"a"}],"else":[{"get":"b"}]})"}) {
+    const std::string said = Run({"txn", refused}).err;
+    EXPECT_THAT(said, HasSubstr(R"(leave out "else")"));
+    EXPECT_THAT(said, Not(HasSubstr("otherwise")));
+  }
+}
+
+TEST_F(CliTest, ASubclassOfKvClientInheritsTransactAsync) {
+  Forwarder client(store_, paging_);
+  const auto write = [](Tx& tx) {
+    tx.Put("a", "1");
+    return Status();
+  };
+  EXPECT_TRUE(client.TransactAsync(write).get().ok());
+  EXPECT_EQ(store_.Get("a")->value, "1");
+}
+
 TEST_F(CliTest, ARangeCountTakesAPrefixOrBounds) {
   Run({"txn", kTwoPuts});
   const auto code_of = [this](const std::string& fields) {

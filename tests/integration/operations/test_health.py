@@ -33,6 +33,13 @@ def metric(node: Node, name: str) -> float:
     return float(value)
 
 
+def test_a_pipe_gets_a_sentence_that_begins_with_the_released_words(
+        cluster: GrpcCluster, program: pathlib.Path, tmp_path: pathlib.Path) -> None:
+    shell = Shell(program, cluster.nodes[0], tmp_path)
+    said = "healthy\n1 further node may fail, whichever it is, without causing an outage\n"
+    wait_until(lambda: shell.run("flotilla cluster health || true").stdout.startswith(said), said)
+
+
 def test_a_recovered_cluster_lacks_replicas_and_its_removed_nodes_disappear(
         cluster: GrpcCluster, program: pathlib.Path, tmp_path: pathlib.Path) -> None:
     survivor = cluster.nodes[0]
