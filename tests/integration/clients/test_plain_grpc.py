@@ -16,7 +16,7 @@ from shell import Shell
 
 
 def block_of_page(language: str, containing: str) -> str:
-    page = (SOURCE / "docs/api.md").read_text()
+    page = (SOURCE / "docs/grpc.md").read_text()
     blocks: list[str] = re.findall(rf"^```{language}\n(.*?)^```", page, re.MULTILINE | re.DOTALL)
     return next(block for block in blocks if containing in block)
 
