@@ -12,10 +12,16 @@ import pytest
 from chaos.clusters.grpc_cluster import NO_BALANCER, RING_SLOTS, GrpcCluster, slot_of
 from chaos.clusters.node import Node
 from chaos.clusters.python_api import api, error_of
+from flotilla import Client
 
 # For tests of what only a leader keeps, such as the order of a lock's waiters.
 STABLE_LEADERS = (*NO_BALANCER, "--raft.election-ticks=60")
 ATTEMPTS_MAX = 5
+
+
+def connect(*nodes: Node) -> Client:
+    """For tests that are neither about the wire nor about which node answers."""
+    return Client([node.client for node in nodes], timeout=20)
 
 
 def write_once(node: Node, method: Callable[..., Any], request: Any, **options: Any) -> Any:

@@ -11,6 +11,7 @@ from chaos.clusters.grpc_cluster import ONE_SHARD, GrpcCluster, open_session, re
 from chaos.clusters.node import Node
 from chaos.clusters.processes import wait_until
 from chaos.clusters.python_api import api
+from elections import connect
 from process.test_start import USAGE, complaint_of, loopback_flags, run
 
 FORGETFUL = "--test.lose-unsynced"
@@ -32,12 +33,15 @@ def key(i: int) -> bytes:
 
 
 def write_all(cluster: GrpcCluster, first: int, last: int) -> None:
-    for i in range(first, last):
-        retry(lambda i=i: put(cluster.nodes[i % len(cluster.nodes)], key(i)))
+    with connect(*cluster.nodes) as client:
+        for i in range(first, last):
+            client.put(key(i), b"of " + key(i))
 
 
 def missing(cluster: GrpcCluster, last: int) -> list[int]:
-    return [i for i in range(last) if get(cluster.nodes[0], key(i)) != b"of " + key(i)]
+    with connect(*cluster.nodes) as client:
+        entries = client.get_many(map(key, range(last)))
+    return [i for i, entry in enumerate(entries) if not entry or entry.value != b"of " + key(i)]
 
 
 def kill_all(cluster: GrpcCluster) -> None:

@@ -10,8 +10,7 @@ import pytest
 from chaos.clusters.grpc_cluster import NO_BALANCER, ONE_SHARD, retry
 from chaos.clusters.processes import wait_until
 from chaos.clusters.python_api import api, error_of
-from elections import between_elections
-from flotilla import Client
+from elections import between_elections, connect
 
 
 class Operator:
@@ -61,7 +60,7 @@ class Writer:
     """Puts numbered keys without pause; a context manager."""
 
     def __init__(self, nodes):
-        self.client = Client([node.client for node in nodes], timeout=20)
+        self.client = connect(*nodes)
         self.written = 0
         self._stopped = threading.Event()
         self._thread = threading.Thread(target=self._write)
@@ -190,9 +189,9 @@ def test_any_node_names_the_leader(make_cluster):
 def test_a_scan_finds_also_what_the_asked_node_does_not_have(make_cluster):
     cluster = make_cluster(flags=["--replicas=1"]).start()
     keys = [b"s%03d" % number for number in range(60)]
-    for key in keys:
-        request = api.kv.PutRequest(key=key, value=b"v")
-        retry(lambda: cluster.nodes[0].kv.Put(request, timeout=5))  # pylint: disable=W0640
+    with connect(*cluster.nodes) as client:
+        for key in keys:
+            client.put(key, b"v")
     for node in cluster.nodes:
         for reverse in (False, True):
             request = api.kv.ScanRequest(start_key=b"s", page_size=7, reverse=reverse)

@@ -1,5 +1,6 @@
 """Watches, leases and locks through generated stubs, as a program in any language calls them."""
 
+import concurrent.futures
 import contextlib
 import re
 import threading
@@ -10,10 +11,9 @@ import grpc
 import pytest
 
 import web
-from chaos.clusters.grpc_cluster import retry
 from chaos.clusters.node import Node
 from chaos.clusters.python_api import api, error_of
-from elections import kv, leases
+from elections import connect, kv, leases
 
 # The kind, the key and the value.
 Event = tuple[str, bytes, bytes]
@@ -164,19 +164,19 @@ class Caller:
 @contextlib.contextmanager
 def counting(node: Node, keys: list[bytes]) -> Iterator[None]:
     """Increments the keys in turn on another thread, and each at least once."""
-    caller, ending = Caller(node), threading.Event()
+    ending = threading.Event()
 
     def count() -> None:
         while True:
             for key in keys:
-                retry(lambda: caller.increment(key))
+                client.increment(key)
             if ending.is_set():
                 return
 
-    thread = threading.Thread(target=count)
-    thread.start()
-    try:
-        yield
-    finally:
-        ending.set()
-        thread.join()
+    with connect(node) as client, concurrent.futures.ThreadPoolExecutor() as pool:
+        counter = pool.submit(count)
+        try:
+            yield
+        finally:
+            ending.set()
+        counter.result()

@@ -20,7 +20,7 @@ from chaos.clusters.grpc_cluster import NO_BALANCER, ONE_SHARD, GrpcCluster, ret
 from chaos.clusters.node import Node
 from chaos.clusters.processes import wait_until
 from chaos.clusters.python_api import api
-from flotilla import Client
+from elections import connect
 from shell import Shell
 
 # Every shard grows back by two snapshots, which a test must wait for.
@@ -102,7 +102,7 @@ def contents(folder: pathlib.Path) -> dict[pathlib.Path, bytes]:
 
 
 def put(node: Node, key: str) -> int:
-    with Client(node.client, timeout=20) as client:
+    with connect(node) as client:
         return client.put(key, key)
 
 

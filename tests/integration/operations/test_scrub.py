@@ -11,6 +11,7 @@ from chaos.clusters.grpc_cluster import ONE_SHARD, GrpcCluster, retry
 from chaos.clusters.node import Node
 from chaos.clusters.processes import wait_until
 from chaos.clusters.python_api import api
+from elections import connect
 from shell import Shell
 
 KEYS = 100
@@ -33,8 +34,10 @@ def get(node: Node, i: int) -> bytes:
     return retry(lambda: node.kv.Get(request, timeout=10)).row.value
 
 
-def put(node: Node, i: int) -> None:
-    retry(lambda: node.kv.Put(api.kv.PutRequest(key=key(i), value=value(i)), timeout=10))
+def put(node: Node, *numbers: int) -> None:
+    with connect(node) as client:
+        for i in numbers:
+            client.put(key(i), value(i))
 
 
 def total(cluster: GrpcCluster, metric: str) -> float:
@@ -75,11 +78,9 @@ def flushed(make_cluster: Callable[..., GrpcCluster]) -> GrpcCluster:
     """Three nodes that have the marked key in a table, and do not compare yet."""
     cluster = make_cluster(3, [*ONE_SHARD, "--log.flush-after=1MiB", "--scrub.interval=0s"]).start()
     leader = cluster.leader()
-    for i in range(MARKED + 1):
-        put(leader, i)
+    put(leader, *range(MARKED + 1))
     index = leader.status().replicas[0].applied_index
-    for i in range(MARKED + 1, KEYS):
-        put(leader, i)
+    put(leader, *range(MARKED + 1, KEYS))
     for node in cluster.nodes:
         wait_until(lambda: node.status().replicas[0].engine_durable_index >= index, "it flushed")
     return cluster
