@@ -15,7 +15,7 @@ coordination-demo:  ## a lock and a watch survive a pause, a killed leader and a
 bank-demo:          ## transfers across shards keep their total through kills, splits and a restore
 
 ## Working on the code
-setup:              ## install the packages that everything needs (Debian 12)
+setup:              ## install the packages that everything needs
 format:             ## format all C++ files
 lint:               ## clang-tidy and clang-format on all files
 console-pictures:   ## retake the pictures of docs/console.md
@@ -47,6 +47,7 @@ backup-test:        ## back up under load, destroy the cluster, restore it into 
 security-test:      ## TLS, users and limits: check every port, and measure what they cost
 upgrade-test:       ## from each release to this build and back, under load (FROM=last)
 redis-apps-test:    ## locks, caches and rate limiters of Redis libraries, under faults
+migration-test:     ## copy from etcd, Redis and Flotilla under load, and switch (ONLY=etcd)
 recovery:           ## leaders killed, cut off and connected again: how long clients wait
 scale-test:         ## fill, restart, replace a node, split, back up (SIZE_GB=5, ONE_SHARD=1)
 compose-test:       ## the docker-compose cluster: as the manual shows it, and under faults
@@ -64,6 +65,7 @@ bench-shards:       ## a split, a move and idle shards: pause, time, memory (SIZ
 bench-zones:        ## three zones that are 30 ms apart: latency, throughput and elections
 
 ## Packaging
+release:            ## packages, image, wheel and tarball into out/release; try them (TRY=0: not)
 package:            ## build Debian packages into out/packages, and try them (TRY=0: not)
 image:              ## build the Docker image from the release binaries
 sbom:               ## list what the packages and the image contain, into out/sbom

@@ -1,5 +1,5 @@
 # What `cmake --install` puts where: component "client" is the library for programs (headers, shared
-# library, CMake package, .pc file), component "programs" the binaries.
+# library, CMake package, .pc files), component "programs" the binaries.
 
 include(CMakePackageConfigHelpers)
 
@@ -15,6 +15,7 @@ cmake_path(SET pkgconfig_folder /${CMAKE_INSTALL_LIBDIR}/pkgconfig)
 cmake_path(RELATIVE_PATH pkgconfig_folder BASE_DIRECTORY / OUTPUT_VARIABLE relative_folder)
 string(REGEX REPLACE "[^/]+" ".." pkgconfig_to_prefix ${relative_folder})
 configure_file(flotilla-client.pc.in ${PROJECT_BINARY_DIR}/flotilla-client.pc @ONLY)
+configure_file(flotilla-testing.pc.in ${PROJECT_BINARY_DIR}/flotilla-testing.pc @ONLY)
 
 # Installs what programs load as component `runtime`, and what their build needs as `development`.
 # Further arguments go to every rule.
@@ -32,9 +33,10 @@ function(flotilla_install_client runtime development)
     ${PROJECT_BINARY_DIR}/FlotillaConfig.cmake
     ${PROJECT_BINARY_DIR}/FlotillaConfigVersion.cmake
     DESTINATION ${package_folder} ${for_builds})
-  install(FILES ${PROJECT_BINARY_DIR}/flotilla-client.pc
+  install(FILES ${PROJECT_BINARY_DIR}/flotilla-client.pc ${PROJECT_BINARY_DIR}/flotilla-testing.pc
     DESTINATION ${CMAKE_INSTALL_LIBDIR}/pkgconfig ${for_builds})
 endfunction()
 
 flotilla_install_client(client client)
 add_subdirectory(debian)
+add_subdirectory(tarball)

@@ -21,6 +21,7 @@ TOOLS = {"setup", "build", "clean", "format", "up", "down", "image", "console-pi
 def test_every_checking_target_is_in_a_tier() -> None:
     targets = set(re.findall(r"^([a-z-]+): ", (ROOT / "Makefile").read_text(), re.MULTILINE))
     covered = set(re.findall(r"scripts/run (\S+)", " ".join(PARTS.values())))
+    covered.add("package")  # the first step of make release
     assert covered <= targets
     assert {name for name in targets - covered if not name.startswith("bench")} == TOOLS
 

@@ -18,6 +18,7 @@ SHELLS = (
     "cli/",
     "client/examples/",
     "client/shell/",
+    "packaging/",
     "server/config/",
     "server/core/lua/budget.cc",  # measures CPU time, which the simulator does not limit
     "server/main.cc",

@@ -1,0 +1,1 @@
+"""The tarball: the programs with all their libraries, for any Linux distribution."""
