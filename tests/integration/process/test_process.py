@@ -2,14 +2,12 @@
 manager sends to it."""
 
 import contextlib
-import fcntl
 import json
 import os
 import pathlib
 import re
 import signal
 import subprocess
-import termios
 import time
 from collections.abc import Callable, Iterator
 
@@ -92,7 +90,9 @@ def test_a_reader_that_comes_back_gets_every_line(make_cluster: MakeCluster) -> 
 def test_a_node_without_a_log_serves(make_cluster: MakeCluster, how: str) -> None:
     node = make_cluster(1).nodes[0]
     if how == "closed":
-        node.start(stderr=None, preexec_fn=lambda: [os.close(number) for number in (0, 1, 2)])
+        node.wrapper = ["sh", "-c", 'exec "$0" "$@" <&- >&- 2>&-']
+        node.start()
+        node.wrapper = []
     elif how == "reader gone":
         reader, writer = os.pipe()
         node.start(stderr=writer)
@@ -121,11 +121,9 @@ def test_signals_that_ask_for_nothing_leave_a_node_running(
 def test_a_node_survives_its_terminal(make_cluster: MakeCluster) -> None:
     node = make_cluster(1).nodes[0]
     ours, terminal = os.openpty()
-
-    def take_terminal() -> None:
-        fcntl.ioctl(terminal, termios.TIOCSCTTY, 0)
-
-    node.start(stdin=terminal, stdout=terminal, stderr=terminal, preexec_fn=take_terminal)
+    # The first terminal that a session's leader opens becomes its /dev/tty.
+    node.wrapper = ["sh", "-c", f'exec "$0" "$@" <>{os.ttyname(terminal)} </dev/tty']
+    node.start(stdin=terminal, stdout=terminal, stderr=terminal)
     os.close(terminal)
     wait_until(node.is_ready, "it serves")
     os.close(ours)  # the window is closed: a hang-up, and errors for whoever writes to it

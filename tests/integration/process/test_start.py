@@ -2,7 +2,6 @@
 
 import contextlib
 import os
-import resource
 import shutil
 import signal
 import socket
@@ -167,12 +166,11 @@ def test_a_file_in_place_of_the_folder_is_refused(program, tmp_path):
 
 
 def test_too_few_descriptors_are_refused_and_few_still_serve(program, make_cluster, tmp_path):
-    def limit(count):
-        return lambda: resource.setrlimit(resource.RLIMIT_NOFILE, (count, count))
-
-    result = run(program, *loopback_flags(tmp_path / "data"), preexec_fn=limit(100))
+    result = run("prlimit", "--nofile=100", program, *loopback_flags(tmp_path / "data"))
     assert "100" in complaint_of(result, LIMITS)
-    node = make_cluster(1).nodes[0].start(preexec_fn=limit(256))
+    node = make_cluster(1).nodes[0]
+    node.wrapper = ["prlimit", "--nofile=256"]
+    node.start()
     wait_until(node.is_ready, "it is ready")
     survive_a_flood(node, connections=600)
 

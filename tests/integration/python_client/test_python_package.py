@@ -131,9 +131,21 @@ def test_ctrl_c_ends_a_wait_and_exit_releases_locks(run: Run, client: Client) ->
     assert client.get("l") is None
 
 
-def test_fork(run: Run, client: Client) -> None:
+def grpc_blocks_fork(address: str) -> bool:
+    """That of Debian 13 does, also without our library."""
+    program = (f"import grpc, os, signal; channel = grpc.insecure_channel({address!r});"
+               "grpc.channel_ready_future(channel).result(30);"
+               "signal.alarm(5); os.fork(); os._exit(0)")
+    done = subprocess.run([sys.executable, "-c", program], capture_output=True, check=False)
+    return b"idle before forking" in done.stderr
+
+
+def test_fork(run: Run, client: Client, shared_node: Node) -> None:
+    if grpc_blocks_fork(shared_node.client):
+        pytest.skip("with this grpcio, fork never returns while a channel is open")
     assert run("""
-        import os, sys, flotilla
+        import os, sys, warnings, flotilla
+        warnings.filterwarnings("ignore", "This process .* is multi-threaded")
 
         def in_child(client):
             if os.fork():
