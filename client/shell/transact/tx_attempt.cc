@@ -285,7 +285,7 @@ std::optional<Status> TxAttempt::Commit() {
   const StatusOr<bool> required = Holds(std::move(required_));
   if (!required.ok()) return FailureOfCheck(required.status());
   if (*required) return std::nullopt;
-  // Even a single read is of another moment than that check.
+  // That check ran after the reads, so even a single read may have become outdated before it.
   return IfReadsAreCurrent(Status(StatusCode::kFailedPrecondition,
                                   "a condition that the transaction requires is false",
                                   reason::kConditionFailed));
