@@ -177,6 +177,7 @@ flotilla_library(cli_copy
     copy/flotilla_source.cc
     copy/flotilla_store.cc
     copy/follower.cc
+    copy/other_copies.cc
     copy/key_sync.cc
     copy/redis_connection.cc
     copy/redis_primaries.cc
@@ -197,6 +198,7 @@ flotilla_library(cli_copy
     copy/flotilla_source.h
     copy/flotilla_store.h
     copy/follower.h
+    copy/other_copies.h
     copy/key_sync.h
     copy/redis_connection.h
     copy/redis_primaries.h

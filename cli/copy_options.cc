@@ -9,6 +9,26 @@ namespace flotilla::cli {
 
 namespace {
 
+void AddCopiedKeys(CLI::App& command, copy::CopyArguments& given) {
+  CLI::Option* prefix =
+      command.add_option("--prefix", given.prefix, "Only keys that begin with this prefix");
+  prefix->type_name("PREFIX")->check([prefix](const std::string&) -> std::string {
+    return prefix->count() > 1 ? "give it once; run a copier for each prefix, or use --exclude"
+                               : "";
+  });
+  const auto exclude = [&given](const CLI::results_t& prefixes) {
+    given.excluded.insert(prefixes.begin(), prefixes.end());
+    return true;
+  };
+  command
+      .add_option("--exclude", CLI::callback_t(exclude),
+                  "Leave this prefix alone on both sides; may be repeated")
+      ->multi_option_policy(CLI::MultiOptionPolicy::TakeAll)
+      ->type_name("PREFIX")
+      ->check(
+          [](const std::string& text) -> std::string { return text.empty() ? "is empty" : ""; });
+}
+
 void AddSourceCredentials(CLI::App& command, Credentials& given) {
   const auto add = [&](const char* name, std::string& field, const char* type, const char* text) {
     command.add_option(name, field, text)->type_name(type);
@@ -30,8 +50,7 @@ void AddCopy(CommandTree& tree, const char* group) {
                                         "Copy keys from a running etcd, Redis or Flotilla", group);
   command.add_option("--from", given->from, "etcd://HOSTS, redis://HOSTS[/DB] or flotilla://HOSTS")
       ->type_name("URL");
-  command.add_option("--prefix", given->prefix, "Only keys that begin with this prefix")
-      ->type_name("PREFIX");
+  AddCopiedKeys(command, *given);
   command.add_flag("--follow", given->follow, "Keep the target equal to the source until --finish");
   command.add_flag("--verify", given->verify, "Only compare both sides, and list the differences")
       ->excludes("--follow");

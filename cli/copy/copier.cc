@@ -23,8 +23,8 @@ absl::Status RefuseSource(const std::string& why) {
                           "check the source; to make the target equal to it anyway, add --force");
 }
 
-void DropStateKeys(std::vector<std::string>& keys) {
-  std::erase_if(keys, [](const std::string& key) { return key.starts_with(kStatePrefix); });
+void DropExcluded(const Prefixes& excluded, std::vector<std::string>& keys) {
+  std::erase_if(keys, [&](const std::string& key) { return IsExcluded(excluded, key); });
 }
 
 }  // namespace
@@ -100,7 +100,7 @@ absl::Status Copier::Poll() {
   changes_ = Batch{.keys = std::vector<std::string>(changes.keys.begin(), changes.keys.end()),
                    .next = std::move(changes.position),
                    .complete_at = changes.complete_at};
-  DropStateKeys(changes_->keys);
+  DropExcluded(options_.excluded, changes_->keys);
   return ApplyChanges();
 }
 
@@ -136,7 +136,7 @@ absl::Status Copier::Scan() {
 absl::Status Copier::FetchPage() {
   Store& store = state_.phase == Phase::kScanSource ? sides_.source : sides_.target;
   FLOTILLA_ASSIGN_OR_RETURN(KeyPage page, store.List(state_.cursor));
-  DropStateKeys(page.keys);
+  DropExcluded(options_.excluded, page.keys);
   if (state_.phase != Phase::kScanSource) {
     const size_t listed = page.keys.size();
     FLOTILLA_ASSIGN_OR_RETURN(page.keys, sides_.source.FindAbsent(page.keys));
@@ -164,7 +164,7 @@ absl::Status Copier::FinishPhase() {
   // A few deletions are a large share of a small store.
   const uint64_t tolerated = target_keys_ / (absent_keys_ > 100 ? 10 : 2);
   if (absent_keys_ > tolerated && !options_.force) {
-    return RefuseSource(absl::StrCat("the source has restarted or failed over, and lacks ",
+    return RefuseSource(absl::StrCat("the source may have lost data while it was away: it lacks ",
                                      absent_keys_, " of the target's ", target_keys_, " keys"));
   }
   Enter(Phase::kScanSource);

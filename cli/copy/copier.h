@@ -40,6 +40,7 @@ struct CopierOptions {
   Allowed allowed{};
   bool follow = false;
   bool force = false;  // accepts a source that has been replaced or has lost its keys
+  Prefixes excluded{};
   // `finding` is "skipped" or "different".
   std::function<void(std::string_view finding, const std::string& key, const std::string& why)>
       on_key;

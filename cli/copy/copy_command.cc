@@ -15,6 +15,7 @@
 #include "cli/copy/flotilla_source.h"
 #include "cli/copy/flotilla_store.h"
 #include "cli/copy/follower.h"
+#include "cli/copy/other_copies.h"
 #include "cli/copy/redis_source.h"
 #include "cli/copy/switch_commands.h"
 #include "cli/copy/target_writer.h"
@@ -74,7 +75,12 @@ class CopyRun {
     SourceOptions options{url, arguments_.prefix, context_.TimeoutOr(kSourceTimeout),
                           limits_.max_value_bytes};
     FLOTILLA_ASSIGN_OR_RETURN(source_, MakeSource(context_, std::move(options), clock_));
-    return arguments_.follow ? Follow(url.name) : RunOnce();
+    if (arguments_.follow) return Follow(url);
+    if (arguments_.remove) {
+      FLOTILLA_RETURN_IF_ERROR(
+          CheckMayDelete(client_, url.name, arguments_.prefix, arguments_.excluded));
+    }
+    return RunOnce();
   }
 
  private:
@@ -86,6 +92,7 @@ class CopyRun {
                   {.allowed = allowed,
                    .follow = arguments_.follow,
                    .force = arguments_.force,
+                   .excluded = arguments_.excluded,
                    .on_key = std::bind_front(&CopyDisplay::Key, &display_),
                    .on_note = std::bind_front(&CopyDisplay::Note, &display_)},
                   std::move(from));
@@ -104,7 +111,7 @@ class CopyRun {
       FLOTILLA_RETURN_IF_ERROR(Retry([&] { return copier.Recheck(round == kRechecks); }));
     }
     display_.Summarize(copier);
-    NoteOmissions();
+    NoteOmissions(copier);
     const bool differs = copier.totals().different != 0;
     if (differs && !arguments_.verify) {
       display_.Note("the different keys were left as they are; see --overwrite and --delete");
@@ -129,10 +136,14 @@ class CopyRun {
     return status;
   }
 
-  absl::StatusOr<ExitCode> Follow(const std::string& source_name) {
+  absl::StatusOr<ExitCode> Follow(const SourceUrl& url) {
+    // Only its address identifies a Redis across restarts.
+    const bool checks_address = url.kind == SourceUrl::Kind::kRedis && !arguments_.force;
     Follower follower(client_, clock_,
-                      {.source = source_name,
+                      {.source = url.name,
                        .prefix = arguments_.prefix,
+                       .excluded = arguments_.excluded,
+                       .endpoints = checks_address ? url.endpoints : std::vector<std::string>(),
                        .may_replace = arguments_.overwrite && arguments_.remove,
                        .allow_skipped = arguments_.allow_skipped,
                        .on_note = std::bind_front(&CopyDisplay::Note, &display_)});
@@ -165,10 +176,10 @@ class CopyRun {
       if (copier.IsCompleteAt(start) && !std::exchange(has_caught_up, true)) {
         display_.Note(
             "caught up; before anything else writes these keys in the target, run flotilla copy "
-            "--finish");
-        const CountsByReason skipped = copier.CountSkipped();
-        if (!skipped.empty()) display_.Note("skipped: " + DescribeCounts(skipped));
-        NoteOmissions();
+            "--finish" +
+            (arguments_.prefix.empty() ? "" : " --prefix " + Quoted(arguments_.prefix)));
+
+        NoteOmissions(copier);
       }
     }
     return absl::OkStatus();
@@ -181,7 +192,12 @@ class CopyRun {
         absl::StrCat(IsFromCluster(status) ? "the target: " : "", status.message(), "; retrying"));
   }
 
-  void NoteOmissions() {
+  void NoteOmissions(const Copier& copier) {
+    if (copier.totals().scanned == 0 &&
+        arguments_.prefix.find_first_of("*?") != std::string::npos) {
+      display_.Note("no key begins with " + Quoted(arguments_.prefix) +
+                    "; a prefix is not a pattern");
+    }
     for (const Omission& omission : source_->omissions()) {
       if (!omission.is_requested) continue;
       display_.Note("the source also has " + CountOf(omission.keys, "key") + " " + omission.reason);
@@ -224,7 +240,7 @@ ExitCode RunCopy(Context& context, const CopyArguments& arguments) {
     return ReportUsageError(
         context.environment().err,
         arguments.from.empty() ? "--from is required" : StdView(url.status().message()),
-        "flotilla copy --from redis://HOST:6379, or see flotilla help copy");
+        "flotilla help copy");
   }
   const absl::StatusOr<ExitCode> code = Dispatch(context, arguments, *url);
   return code.ok() ? *code : ReportCopyError(context, code.status());

@@ -2,6 +2,7 @@
 #ifndef FLOTILLA_CLI_COPY_COPY_COMMAND_H_
 #define FLOTILLA_CLI_COPY_COPY_COMMAND_H_
 
+#include <set>
 #include <string>
 
 #include "cli/io/context.h"
@@ -13,6 +14,7 @@ struct CopyArguments {
   std::string from;
   Credentials credentials;  // for the source
   std::string prefix;
+  std::set<std::string> excluded;
   // At most one of these four is set.
   bool follow = false;
   bool verify = false;

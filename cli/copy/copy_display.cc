@@ -123,6 +123,7 @@ void CopyDisplay::Key(std::string_view finding, const std::string& key, const st
 std::string CopyDisplay::DescribeTotals() const {
   std::string text = CountOf(totals_.scanned, "key") + " scanned";
   if (!only_compares_) absl::StrAppend(&text, ", ", totals_.written, " written");
+  if (complete_unix_ms_ != 0) text += " including later changes";
   if (totals_.deleted != 0) absl::StrAppend(&text, ", ", totals_.deleted, " deleted");
   if (only_compares_ || totals_.different != 0)
     absl::StrAppend(&text, ", ", totals_.different, " different");

@@ -65,6 +65,7 @@ std::string EncodeState(const CopyState& state) {
     nlohmann::json& keys = json["skipped_keys"] = nlohmann::json::object();
     for (const auto& [key, why] : *checkpoint.skipped) keys[ToBase64(key)] = why;
   }
+  for (const std::string& prefix : state.excluded) json["excluded"].push_back(ToBase64(prefix));
   return json.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
 }
 
@@ -73,6 +74,9 @@ absl::StatusOr<CopyState> DecodeState(const std::string& text) {
     const nlohmann::json json = nlohmann::json::parse(text);
     CopyState state{.checkpoint = ToCheckpoint(json)};
     json.at("source").get_to(state.source);
+    for (const std::string& prefix : json.value("excluded", Prefixes())) {
+      state.excluded.insert(FromBase64(prefix).value());
+    }
     json.at("skipped").get_to(state.skipped);
     json.at("error").get_to(state.error);
     json.at("answered_request").get_to(state.answered_request);

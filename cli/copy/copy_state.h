@@ -27,6 +27,7 @@ struct StateKeys {
 
 struct CopyState {
   std::string source;
+  Prefixes excluded;
   Checkpoint checkpoint;
   CountsByReason skipped;
   std::string error;  // why the copier's latest step failed

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <iterator>
 #include <thread>
 #include <utility>
 
@@ -24,6 +25,7 @@ using etcdserverpb::RangeResponse;
 
 // etcd's default limit on a transaction. It also bounds a response, which has no limit in bytes.
 constexpr size_t kEtcdReadKeys = 128;
+constexpr size_t kEtcdPageKeys = 10 * kEtcdReadKeys;
 // etcd counts all remaining keys for each page, so small pages would take quadratic time.
 constexpr size_t kEtcdListKeys = 20'000;
 
@@ -88,20 +90,17 @@ class EtcdSource final : public Source {
     return page;
   }
 
+  // Several responses make one page, because the target writes large batches more cheaply.
   absl::StatusOr<std::vector<Item>> Read(Keys keys) override {
-    keys = keys.first(std::min(keys.size(), read_keys_));
-    auto items = std::ranges::is_sorted(keys) ? ReadAsRange(keys) : ReadEach(keys);
-    if (items.ok()) {
-      size_t bytes = 0;
-      for (size_t i = 0; i < keys.size(); ++i) bytes += keys[i].size() + (*items)[i].ByteSize();
-      row_bytes_ = 1 + bytes / keys.size();
-      read_keys_ = NextPageSize(read_keys_, read_keys_ * row_bytes_, kEtcdReadKeys);
-      return items;
+    keys = keys.first(std::min(keys.size(), kEtcdPageKeys));
+    std::vector<Item> items;
+    for (size_t bytes = 0; items.size() < keys.size() && bytes < kPageBytes;) {
+      // After one linearizable read, the member's own state is recent enough.
+      FLOTILLA_ASSIGN_OR_RETURN(std::vector<Item> part,
+                                ReadSome(keys.subspan(items.size()), /*is_local=*/!items.empty()));
+      bytes += part.size() * row_bytes_;
+      std::ranges::move(part, std::back_inserter(items));
     }
-    read_keys_ = 1 + keys.size() / 8;
-    const bool is_too_much =
-        absl::IsResourceExhausted(items.status()) || absl::IsInvalidArgument(items.status());
-    if (is_too_much && keys.size() > 1) return Read(keys);
     return items;
   }
 
@@ -151,13 +150,14 @@ class EtcdSource final : public Source {
  private:
   // gRPC reconnects without notice, so each response has to show that it is from the same store.
   template <typename Response>
-  absl::StatusOr<Response> Call(const auto& request) {
+  absl::StatusOr<Response> Call(const auto& request, bool is_local = false) {
     Response response;
     FLOTILLA_RETURN_IF_ERROR(etcd_.Call(request, response));
     const etcdserverpb::Header& header = response.header();
     if (header.revision() < latest_.revision() ||
         (latest_.cluster_id() != 0 && header.cluster_id() != latest_.cluster_id())) {
       etcd_.EndWatch();
+      if (is_local) return absl::AbortedError("a member of etcd is behind the others");
       return absl::DataLossError("etcd has been replaced or restored");
     }
     latest_ = header;
@@ -181,15 +181,33 @@ class EtcdSource final : public Source {
     return Call<RangeResponse>(request);
   }
 
+  absl::StatusOr<std::vector<Item>> ReadSome(Keys keys, bool is_local) {
+    keys = keys.first(std::min(keys.size(), read_keys_));
+    auto items = std::ranges::is_sorted(keys) ? ReadAsRange(keys, is_local) : ReadEach(keys);
+    if (items.ok()) {
+      size_t bytes = 0;
+      for (size_t i = 0; i < keys.size(); ++i) bytes += keys[i].size() + (*items)[i].ByteSize();
+      row_bytes_ = 1 + bytes / keys.size();
+      read_keys_ = NextPageSize(read_keys_, read_keys_ * row_bytes_, kEtcdReadKeys);
+      return items;
+    }
+    read_keys_ = 1 + keys.size() / 8;
+    const bool is_too_much =
+        absl::IsResourceExhausted(items.status()) || absl::IsInvalidArgument(items.status());
+    if (is_too_much && keys.size() > 1) return ReadSome(keys, is_local);
+    return items;
+  }
+
   // The keys of a scan are neighbours, and one range costs etcd much less than one for each.
-  absl::StatusOr<std::vector<Item>> ReadAsRange(Keys keys) {
+  absl::StatusOr<std::vector<Item>> ReadAsRange(Keys keys, bool is_local) {
     // A few keys may be in order by chance, with millions between them.
     if (keys.size() < 8) return ReadEach(keys);
     RangeRequest request;
     request.set_key(keys.front());
     request.set_range_end(keys.back() + '\0');
     request.set_limit(static_cast<int64_t>(keys.size() + keys.size() / 8));
-    FLOTILLA_ASSIGN_OR_RETURN(RangeResponse response, Call<RangeResponse>(request));
+    request.set_serializable(is_local);
+    FLOTILLA_ASSIGN_OR_RETURN(RangeResponse response, Call<RangeResponse>(request, is_local));
     if (response.more()) return ReadEach(keys);
     std::vector<Item> items(keys.size());
     for (etcdserverpb::Row& row : *response.mutable_rows()) {
@@ -218,9 +236,9 @@ class EtcdSource final : public Source {
     if (old.cluster_id != latest_.cluster_id() || old.revision > latest_.revision()) {
       return Continuity::kReplaced;
     }
-    if (old.key.empty()) return Continuity::kMissed;
+    if (old.key.empty()) return Continuity::kRestarted;
     const absl::StatusOr<RangeResponse> then = Find(old.key, old.revision);
-    if (absl::StrContains(then.status().message(), "compacted")) return Continuity::kMissed;
+    if (absl::StrContains(then.status().message(), "compacted")) return Continuity::kRestarted;
     FLOTILLA_RETURN_IF_ERROR(then.status());
     const bool is_same = !then->rows().empty() && then->rows(0).mod_revision() == old.key_revision;
     return is_same ? Continuity::kResumed : Continuity::kReplaced;

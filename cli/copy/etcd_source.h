@@ -1,4 +1,4 @@
-// Reads etcd with linearizable requests, and follows it with a watch that resumes at a revision. It
+// Reads the current state of etcd, and follows it with a watch that resumes at a revision. It
 // never scans at a fixed revision, so a compaction cannot interrupt a scan.
 #ifndef FLOTILLA_CLI_COPY_ETCD_SOURCE_H_
 #define FLOTILLA_CLI_COPY_ETCD_SOURCE_H_

@@ -1,11 +1,14 @@
 #include "cli/copy/follower.h"
 
+#include <algorithm>
 #include <random>
 #include <utility>
 
+#include "absl/strings/str_split.h"
 #include "backup/hint.h"
 #include "base/status_macros.h"
 #include "cli/copy/flotilla_store.h"
+#include "cli/copy/other_copies.h"
 #include "cli/io/context.h"
 
 namespace flotilla::cli::copy {
@@ -42,20 +45,24 @@ absl::StatusOr<Checkpoint> Follower::Begin() {
         "this copy is finished, and following again would undo the writes since then",
         "to begin a new copy, first delete the key " + Quoted(keys_.state));
   }
-  FLOTILLA_RETURN_IF_ERROR(CheckOtherCopies());
+  FLOTILLA_RETURN_IF_ERROR(CheckNoOverlap(target_, options_.prefix, options_.excluded));
   first_version_ = stored.version;
   is_established_ = stored.state.has_value();
   if (is_established_) {
+    FLOTILLA_RETURN_IF_ERROR(CheckResumes(*stored.state));
     options_.on_note("resuming the copy from " + stored.state->source);
     return std::move(stored.state->checkpoint);
   }
-  FLOTILLA_ASSIGN_OR_RETURN(const bool has_keys, HasKeys());
-  if (has_keys && !options_.may_replace) {
-    return RefuseTarget(
-        "the target already has keys, which --follow would overwrite or delete",
-        "choose a --prefix that the target does not use, or add --overwrite --delete");
+  FLOTILLA_RETURN_IF_ERROR(
+      CheckMayDelete(target_, options_.source, options_.prefix, options_.excluded));
+  FLOTILLA_ASSIGN_OR_RETURN(const std::string key, FirstKey());
+  if (!key.empty() && !options_.may_replace) {
+    return RefuseTarget("the target already has keys, such as " + Quoted(key) +
+                            ", which --follow would overwrite or delete",
+                        "keep them with --prefix or --exclude; or add --overwrite --delete, which "
+                        "deletes all that the source lacks");
   }
-  return Checkpoint{.must_scan_target = has_keys};
+  return Checkpoint{.must_scan_target = !key.empty()};
 }
 
 absl::Status Follower::Lock() {
@@ -72,26 +79,29 @@ absl::Status Follower::Lock() {
   return absl::OkStatus();
 }
 
-// Of two copiers that start together, at least one sees the other's lock.
-absl::Status Follower::CheckOtherCopies() {
-  for (auto& entry : target_.Scan(KeyRange::Prefix(kStatePrefix))) {
-    if (!entry.ok()) return ClusterError(entry.status());
-    const std::string other = entry->key.substr(entry->key.find('/') + 1);
-    if (other.starts_with(options_.prefix) == options_.prefix.starts_with(other)) continue;
-    const absl::StatusOr<CopyState> state = DecodeState(entry->value);
-    if (state.ok() && state->is_finished) continue;
-    return RefuseTarget("the unfinished copy of the prefix " + Quoted(other) + " overlaps this one",
-                        "use the same --prefix to resume it, or finish it first");
+absl::Status Follower::CheckResumes(const CopyState& state) const {
+  if (state.excluded != options_.excluded) {
+    std::string words;
+    for (const std::string& prefix : state.excluded) words += " --exclude " + Quoted(prefix);
+    return RefuseTarget(
+        "this copy began with" + (words.empty() ? " no --exclude" : words),
+        "use the same options, or start over with flotilla del " + Quoted(keys_.state));
   }
-  return absl::OkStatus();
+  const std::vector<std::string> former = absl::StrSplit(state.source, absl::ByAnyChar("/,"));
+  if (options_.endpoints.empty() ||
+      std::ranges::find_first_of(former, options_.endpoints) != former.end()) {
+    return absl::OkStatus();
+  }
+  return RefuseTarget("these keys are a copy of " + state.source,
+                      "if the source has moved, add --force once");
 }
 
-absl::StatusOr<bool> Follower::HasKeys() {
+absl::StatusOr<std::string> Follower::FirstKey() {
   for (auto& entry : target_.Scan(KeyRange::Prefix(options_.prefix), {.keys_only = true})) {
     if (!entry.ok()) return ClusterError(entry.status());
-    if (!entry->key.starts_with(kStatePrefix)) return true;
+    if (!IsExcluded(options_.excluded, entry->key)) return entry->key;
   }
-  return false;
+  return "";
 }
 
 absl::Status Follower::Step(Copier& copier) {
@@ -131,6 +141,7 @@ absl::Status Follower::Save(const Copier& copier) {
   const uint64_t request = stored.request.has_value() ? stored.request->created_version : 0;
   if (std::exchange(request_, request) != request) request_seen_at_ = clock_.Now();
   CopyState state{.source = options_.source,
+                  .excluded = options_.excluded,
                   .checkpoint = copier.checkpoint(),
                   .skipped = copier.CountSkipped(),
                   .error = error_,

@@ -7,6 +7,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "cli/copy/copier.h"
 #include "cli/copy/copy_state.h"
@@ -19,6 +20,9 @@ class Follower {
   struct Options {
     std::string source;  // its name
     std::string prefix;
+    Prefixes excluded;
+    // If there are any, the copy resumes only if its source had one of these addresses.
+    std::vector<std::string> endpoints;
     bool may_replace = false;  // a new copy may begin on existing keys
     bool allow_skipped = false;
     std::function<void(std::string_view text)> on_note;
@@ -45,8 +49,9 @@ class Follower {
 
  private:
   absl::Status Lock();
-  absl::Status CheckOtherCopies();
-  absl::StatusOr<bool> HasKeys();
+  absl::Status CheckResumes(const CopyState& state) const;
+  // Returns "" if the target has none of the copy's keys.
+  absl::StatusOr<std::string> FirstKey();
   // Fails if somebody else has changed the state, except to finish the copy.
   absl::StatusOr<StoredCopy> LoadOwn();
   bool HasCaughtUp(const Copier& copier) const;

@@ -73,7 +73,7 @@ absl::StatusOr<std::vector<KeyResult>> KeySync::Start(Keys keys, Millis toleranc
     } else if (wanted.kind != Item::Kind::kAbsent) {
       result.skipped = key.empty() ? "empty key" : "key too long";
     }
-    if (results.size() % 64 == 0 && sides_.clock.Now() > end) break;
+    if (sides_.clock.Now() > end) break;
   }
   return results;
 }
@@ -92,7 +92,8 @@ absl::StatusOr<KeyResult> KeySync::Sync(const std::string& key, Item wanted, con
   if (wanted.has_data() && may_write) {
     FLOTILLA_RETURN_IF_ERROR(sides_.writer.Put(key, std::move(wanted), sides_.source));
     result.action = KeyResult::Action::kWritten;
-  } else if (!wanted.has_data() && allowed_.remove) {
+  } else if (!wanted.has_data() && allowed_.remove &&
+             (result.skipped.empty() || allowed_.overwrite)) {
     FLOTILLA_RETURN_IF_ERROR(sides_.writer.Delete(key));
     result.action = KeyResult::Action::kDeleted;
   } else if (!is_ending(wanted) || !is_ending(found)) {

@@ -42,6 +42,7 @@ class RedisPrimaries {
                                                  const SourceOptions& options);
 
   std::vector<Node>& nodes() { return nodes_; }
+  bool is_cluster() const { return !owners_.empty(); }
   // Changes when a primary restarts, joins, leaves or is replaced.
   const std::string& run_ids() const { return run_ids_; }
 

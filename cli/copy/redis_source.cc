@@ -1,6 +1,7 @@
 #include "cli/copy/redis_source.h"
 
 #include <algorithm>
+#include <map>
 #include <thread>
 #include <utility>
 
@@ -164,6 +165,31 @@ class RedisSource final : public Source {
     }
     std::erase_if(found, [](const Omission& omission) { return omission.keys == 0; });
     omissions_ = std::move(found);
+    return primaries_->is_cluster() ? absl::OkStatus() : CheckOtherServers();
+  }
+
+  // After a failover by Sentinel, the former primary keeps its role for a while.
+  absl::Status CheckOtherServers() {
+    const std::string& own = primaries_->nodes().front().member.endpoint;
+    for (const std::string& endpoint : options_.url.endpoints) {
+      if (endpoint == own) continue;
+      std::unique_ptr<RedisConnection>& other = others_[endpoint];
+      if (other == nullptr) {
+        // A server that is down must not hold up the copy for long.
+        SourceOptions brief = options_;
+        brief.timeout = Millis(500);
+        other = RedisConnection::Open(endpoint, brief).value_or(nullptr);
+        if (other == nullptr) continue;
+      }
+      const std::string info = other->Call({"INFO"}).value_or(Reply()).text;
+      if (info.empty()) other.reset();
+      if (InfoField(info, "role") == "master" &&
+          !primaries_->run_ids().starts_with(InfoField(info, "run_id"))) {
+        return backup::WithHint(
+            absl::UnavailableError("Redis at " + endpoint + " is another primary than " + own),
+            "list only one primary and its replicas");
+      }
+    }
     return absl::OkStatus();
   }
 
@@ -337,6 +363,7 @@ class RedisSource final : public Source {
   const std::string database_;  // as in INFO: "db0:"
   std::optional<RedisPrimaries> primaries_;
   std::vector<std::string> discovered_;
+  std::map<std::string, std::unique_ptr<RedisConnection>> others_;  // that the URL lists
   std::string identity_;
   std::vector<Omission> omissions_;
   bool is_following_ = false;

@@ -65,7 +65,8 @@ const char* ComplaintAbout(const Credentials& given, const Scheme& scheme) {
   }
   if ((scheme.has_tls || !given.cert_file.empty()) && given.ca_file.empty() &&
       given.certs_folder.empty()) {
-    return "TLS needs --from-ca-file; for a public CA, name the system's bundle, such as "
+    return "TLS needs --from-ca-file, or for Flotilla --from-certs; for a public CA, name the "
+           "system's bundle, such as "
            "/etc/ssl/certs/ca-certificates.crt";
   }
   const bool has_password = !given.password.empty() || !given.password_file.empty();

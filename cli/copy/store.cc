@@ -13,6 +13,12 @@ size_t Item::ByteSize() const {
   return bytes;
 }
 
+bool IsExcluded(const Prefixes& excluded, const std::string& key) {
+  return key.starts_with(kStatePrefix) ||
+         std::ranges::any_of(excluded,
+                             [&](const std::string& prefix) { return key.starts_with(prefix); });
+}
+
 Expiry ExpiryAfter(const Clock& clock, int64_t ttl_ms) {
   // Longer TTLs could overflow in the target. They count as equal, on any machine's clock.
   constexpr Millis kLongest = Millis::max() / 4;

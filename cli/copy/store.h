@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <functional>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
@@ -22,6 +23,7 @@ namespace flotilla::cli::copy {
 
 using Millis = std::chrono::milliseconds;
 using Keys = std::span<const std::string>;
+using Prefixes = std::set<std::string>;
 using HashFields = std::vector<std::pair<std::string, std::string>>;
 // On the copier's monotonic clock, so that no two wall clocks need to agree.
 using Expiry = std::chrono::time_point<MonoClockTag, Millis>;
@@ -52,6 +54,8 @@ struct Item {
   size_t ByteSize() const;
 };
 
+// The keys under kStatePrefix are always excluded.
+bool IsExcluded(const Prefixes& excluded, const std::string& key);
 Expiry ExpiryAfter(const Clock& clock, int64_t ttl_ms);
 Millis TimeUntil(const Clock& clock, Expiry expiry);
 // How many elements to request next, after `count` of them took `bytes`.

@@ -8,12 +8,14 @@
 #include "cli/copy/copy_display.h"
 #include "cli/copy/copy_state.h"
 #include "cli/copy/flotilla_store.h"
+#include "cli/copy/other_copies.h"
 
 namespace flotilla::cli::copy {
 
 namespace {
 
 constexpr Millis kFinishTimeout{30'000};
+constexpr int64_t kUnusualLagMs = 3000;
 constexpr const char* kFinishHint =
     "keep using the source, and see flotilla copy --status; if the source is lost, add --force";
 
@@ -56,8 +58,11 @@ absl::Status AskCopier(Context& context, KvClient& target, const StateKeys& keys
   if (stored.state->is_finished) return absl::OkStatus();
   FLOTILLA_RETURN_IF_ERROR(last.status());
   if (last->state->answered_request == request->token()) {
-    return backup::WithHint(absl::NotFoundError("the copy goes on, because it has skipped keys: " +
-                                                DescribeCounts(last->state->skipped)),
+    std::string why =
+        "not finished, because keys are skipped: " + DescribeCounts(last->state->skipped);
+    const ReasonsByKey named = last->state->checkpoint.skipped.value_or(ReasonsByKey());
+    if (!named.empty()) why += ", such as " + Quoted(named.begin()->first);
+    return backup::WithHint(absl::FailedPreconditionError(why),
                             "to finish without these keys, add --allow-skipped");
   }
   return backup::WithHint(
@@ -78,7 +83,8 @@ absl::Status ForceFinish(Context& context, KvClient& target, const StateKeys& ke
   return absl::OkStatus();
 }
 
-void PrintState(Context& context, const StoredCopy& stored) {
+void PrintState(Context& context, Printer& printer, const std::string& prefix,
+                const StoredCopy& stored) {
   const CopyState& state = *stored.state;
   const int64_t time = state.checkpoint.complete_unix_ms;
   std::string activity(stored.is_running ? ActivityOf(state.checkpoint.phase, time) : "stopped");
@@ -89,16 +95,21 @@ void PrintState(Context& context, const StoredCopy& stored) {
     until =
         absl::FormatTime("%Y-%m-%dT%H:%M:%E3SZ", absl::FromUnixMillis(time), absl::UTCTimeZone());
   if (time != 0 && !state.is_finished) lag = LagMs(context.environment(), time);
-  context.MakePrinter().Print({{"state", activity},
-                               {"source", state.source},
-                               {"complete_until", until},
-                               {"lag_ms", lag},
-                               {"skipped", TotalOf(state.skipped)}});
+  printer.Print({{"state", activity},
+                 {"source", state.source},
+                 {"complete_until", until},
+                 {"lag_ms", lag},
+                 {"skipped", TotalOf(state.skipped)},
+                 {"prefix", prefix}});
   std::ostream& err = context.environment().err;
   if (time == 0)
     err << "note:  the first scan is incomplete, after " << state.checkpoint.scanned_keys
         << " keys\n";
   if (!state.skipped.empty()) err << "note:  skipped: " << DescribeCounts(state.skipped) << "\n";
+  if (activity == "following" && state.error.empty() && std::get<int64_t>(lag) > kUnusualLagMs) {
+    err << "note:  the copier is behind: the source is not answering or is changing too fast, or "
+           "the target refuses writes; see the copier's output\n";
+  }
   if (!state.error.empty()) err << "note:  the copier's last error: " << state.error << "\n";
 }
 
@@ -106,9 +117,14 @@ void PrintState(Context& context, const StoredCopy& stored) {
 
 absl::StatusOr<ExitCode> ShowCopyStatus(Context& context, KvClient& target,
                                         const CopyArguments& arguments) {
-  FLOTILLA_ASSIGN_OR_RETURN(const StoredCopy stored,
-                            LoadExisting(target, StateKeys(arguments.prefix)));
-  PrintState(context, stored);
+  FLOTILLA_ASSIGN_OR_RETURN(auto copies, ListCopies(target));
+  std::erase_if(copies, [](const auto& one) { return one.second.update == 0; });
+  if (copies.empty() || !arguments.prefix.empty()) copies = {{arguments.prefix, CopyState()}};
+  Printer printer = context.MakePrinter();
+  for (const auto& [prefix, state] : copies) {
+    FLOTILLA_ASSIGN_OR_RETURN(const StoredCopy stored, LoadExisting(target, StateKeys(prefix)));
+    PrintState(context, printer, prefix, stored);
+  }
   return kExitOk;
 }
 
@@ -116,19 +132,29 @@ absl::StatusOr<ExitCode> FinishCopy(Context& context, KvClient& target,
                                     const CopyArguments& arguments) {
   const StateKeys keys(arguments.prefix);
   FLOTILLA_ASSIGN_OR_RETURN(StoredCopy stored, LoadExisting(target, keys));
-  if (!stored.state->is_finished) {
-    FLOTILLA_RETURN_IF_ERROR(arguments.force
-                                 ? ForceFinish(context, target, keys)
-                                 : AskCopier(context, target, keys, arguments.allow_skipped));
+  Printer printer = context.MakePrinter();
+  if (stored.state->is_finished && !arguments.force) {
+    PrintState(context, printer, arguments.prefix, stored);
+    return backup::WithHint(
+        absl::FailedPreconditionError(
+            "the copy was finished earlier, and lacks the source's writes after complete_until"),
+        "if there were none, go on with the switch; otherwise see docs/migration.md#starting-over");
+  }
+  const absl::Status finished = arguments.force
+                                    ? ForceFinish(context, target, keys)
+                                    : AskCopier(context, target, keys, arguments.allow_skipped);
+  if (!finished.ok()) {
+    const ExitCode code = ReportCopyError(context, finished);
+    return absl::IsFailedPrecondition(finished) ? kExitNotFound : code;
   }
   const auto has_stopped = [](const StoredCopy& now) { return !now.is_running; };
   FLOTILLA_ASSIGN_OR_RETURN(stored, AwaitState(context, target, keys, has_stopped));
   if (stored.is_running) {
     return backup::WithHint(
         absl::UnavailableError("the copy is finished, but its copier may still write"),
-        "stop the copier, and run this command again");
+        "stop the copier before you start the writers");
   }
-  PrintState(context, stored);
+  PrintState(context, printer, arguments.prefix, stored);
   return kExitOk;
 }
 
