@@ -1,0 +1,1 @@
+"""make migration-test, and what the integration tests of `flotilla copy` share with it."""

@@ -1,0 +1,116 @@
+"""Writes and reads the sides of a copy, with none of the copier's code."""
+
+import base64
+import contextlib
+import http.client
+import json
+from collections.abc import Mapping
+from typing import Any, NamedTuple, Protocol
+
+import redis
+
+STATE_PREFIX = b"{flotilla-copy}"
+EXPIRY_TOLERANCE_MS = 5000
+
+
+class Row(NamedTuple):
+    value: bytes | dict[bytes, bytes]
+    expiry_ms: int = 0  # since 1970; 0: none
+
+
+class Store(Protocol):
+    url: str
+
+    def write(self, rows: Mapping[bytes, Row | None]) -> None:
+        """None deletes the key."""
+
+    def dump(self) -> dict[bytes, Row]:
+        """Nothing may write meanwhile."""
+
+
+def differences(ours: Mapping[bytes, Row], theirs: Mapping[bytes, Row]) -> list[bytes]:
+    def differ(a: Row, b: Row) -> bool:
+        return a.value != b.value or abs(a.expiry_ms - b.expiry_ms) > EXPIRY_TOLERANCE_MS
+
+    return sorted([*(ours.keys() ^ theirs.keys()),
+                   *(key for key, row in ours.items() if differ(row, theirs.get(key, row)))])
+
+
+class RedisStore:
+    """Redis, or Flotilla through its Redis port."""
+
+    def __init__(self, url: str, host: str, port: int) -> None:
+        self.url = url
+        self.client: Any = redis.Redis(host, port, socket_timeout=60)
+
+    def write(self, rows: Mapping[bytes, Row | None]) -> None:
+        pipeline = self.client.pipeline(transaction=False)
+        plain = {}
+        for key, row in rows.items():
+            if row is None:
+                pipeline.delete(key)
+            elif isinstance(row.value, dict):
+                pipeline.delete(key).hset(key, mapping=row.value)
+                if row.expiry_ms:
+                    pipeline.pexpireat(key, row.expiry_ms)
+            elif row.expiry_ms:
+                pipeline.set(key, row.value, pxat=row.expiry_ms)
+            else:
+                plain[key] = row.value
+        if plain:
+            pipeline.mset(plain)
+        pipeline.execute()
+
+    def dump(self) -> dict[bytes, Row]:
+        keys = [key for key in self.client.scan_iter(count=1000)
+                if not key.startswith(STATE_PREFIX)]
+        rows = {}
+        for start in range(0, len(keys), 1000):
+            page = dict(zip(keys[start:start + 1000], self.client.mget(keys[start:start + 1000])))
+            pipeline = self.client.pipeline(transaction=False)
+            for key, value in page.items():
+                if value is None:
+                    pipeline.hgetall(key)
+                pipeline.execute_command("PEXPIRETIME", key)
+            replies = iter(pipeline.execute())
+            for key, value in page.items():
+                rows[key] = Row(next(replies) if value is None else value, max(next(replies), 0))
+        return rows
+
+
+class EtcdStore:
+    """etcd through its JSON gateway. It stores a hash as text, and ignores expiry times."""
+
+    def __init__(self, endpoints: list[str]) -> None:
+        self.url = "etcd://" + ",".join(endpoints)
+        self.headers: dict[str, str] = {}
+        self._endpoint = endpoints[-1]
+
+    def call(self, path: str, **fields: object) -> Any:
+        body = json.dumps(fields, default=lambda data: base64.b64encode(data).decode())
+        with contextlib.closing(http.client.HTTPConnection(self._endpoint, timeout=60)) as link:
+            link.request("POST", f"/v3/{path}", body.encode(), self.headers)
+            response = link.getresponse()
+            if response.status != 200:
+                raise RuntimeError(f"etcd: {path}: {response.read()!r}")
+            return json.load(response)
+
+    def write(self, rows: Mapping[bytes, Row | None]) -> None:
+        def step(key: bytes, row: Row | None) -> object:
+            if row is None:
+                return {"request_delete_range": {"key": key}}
+            value = row.value if isinstance(row.value, bytes) else repr(row.value).encode()
+            return {"request_put": {"key": key, "value": value}}
+
+        steps = [step(*item) for item in rows.items()]
+        for start in range(0, len(steps), 128):
+            self.call("kv/txn", success=steps[start:start + 128])
+
+    def dump(self) -> dict[bytes, Row]:
+        rows, key, page = {}, b"", {"more": True}
+        while page.get("more"):
+            page = found = self.call("kv/range", key=key + b"\0", range_end=b"\0", limit=10_000)
+            for row in found.get("kvs", ()):
+                key = base64.b64decode(row["key"])
+                rows[key] = Row(base64.b64decode(row.get("value", "")))
+        return rows

@@ -1,0 +1,92 @@
+"""`flotilla copy` between two Flotilla clusters."""
+
+import pathlib
+import shutil
+import signal
+import time
+from collections.abc import Callable
+
+from chaos.clusters.grpc_cluster import GrpcCluster
+from chaos.clusters.node import wait_until_ready
+from chaos.clusters.processes import wait_until
+from chaos.drills.migration.stores import Row, differences
+from chaos.drills.migration.target import Target
+from flotilla import Client
+from web import ADA_PASSWORD, add_users, as_root, tool
+
+LATER_MS = int(time.time() + 3600) * 1000
+ROWS = {b"\xff\0": Row(b""), b"ttl": Row(b"1", LATER_MS), b"plain": Row(b"1"),
+        b"hash": Row({b"f": b"1"}, LATER_MS),
+        b"large hash": Row({b"%d" % number: b"y" * 500 for number in range(2000)})}
+
+
+def test_a_standby_outlives_restarts_and_its_source(make_flotilla: Callable[..., Target],
+                                                    target: Target) -> None:
+    source = make_flotilla("source")
+    node, = source.nodes
+    source.write(ROWS)
+    with target.following(source.url) as copier:
+        with Client(node.client) as client, client.lock("lock"):
+            target.await_copy()
+            assert target.status()["skipped"] == 1
+            assert not differences(ROWS, target.dump())
+        for side in (source, target):
+            side.nodes[0].kill()
+            wait_until_ready([side.nodes[0].start()])
+        source.client.hset("hash", "g", "2")
+        source.client.hdel("large hash", "7")
+        source.client.persist("ttl")
+        source.client.expire("plain", 999)
+        source.client.delete(b"\xff\0")
+        target.await_copy()
+        rows = source.dump()
+        assert not differences(rows, target.dump())
+        assert target.status()["skipped"] == 0 and "missed" not in target.notes()
+
+        node.process.send_signal(signal.SIGSTOP)
+        lost_at = time.time()
+        wait_until(lambda: target.status()["lag_ms"] > 1000, "the lag grows")
+        node.kill()
+        shutil.rmtree(node.data)
+        node.start()
+        assert copier.wait(60) == 1 and "another store" in target.notes()
+    target.copy("--finish", "--force")
+    assert 0 < target.complete_until() <= lost_at
+    assert not differences(rows, target.dump())
+
+
+def test_a_cluster_is_not_its_own_source(target: Target) -> None:
+    alias = target.url.replace("127.0.0.1", "localhost")
+    assert "same cluster" in target.copy("--from", alias, "--follow", code=2).stderr
+    assert "flotilla://" in target.copy("--from", f"redis://{target.nodes[0].redis}", code=2).stderr
+    assert target.client.dbsize() == 0
+
+
+def test_each_side_has_its_own_login(make_flotilla: Callable[..., Target]) -> None:
+    source, target = make_flotilla("source"), make_flotilla("target")
+    source.client.set("shop/a", "1")
+    tool(target.nodes[0], "role", "add", "copier", "--read", "{flotilla-copy}", "--write",
+         "{flotilla-copy}")
+    for side in (source, target):
+        add_users(side.nodes[0])
+    target.command[:0] = ["env", "FLOTILLA_USER=ada", f"FLOTILLA_PASSWORD={ADA_PASSWORD}"]
+    prefix = ("--prefix", "shop/")
+    assert "--from-user" in target.copy("--from", source.url, *prefix, code=5).stderr
+    url = source.url.replace("//", f"//ada:{ADA_PASSWORD}@")
+    assert "{flotilla-copy}" in target.copy("--from", url, "--follow", *prefix, code=5).stderr
+    as_root(target.nodes[0], "user", "grant", "ada", "copier")
+    with target.following(url, *prefix):
+        target.await_copy(*prefix)
+        target.copy("--finish", *prefix)
+    stored = as_root(target.nodes[0], "scan")
+    assert "shop/a\t1" in stored and ADA_PASSWORD not in stored
+
+
+def test_a_source_with_tls(make_cluster: Callable[..., GrpcCluster], certs: pathlib.Path,
+                           target: Target) -> None:
+    node, = make_cluster(1, [f"--tls.dir={certs}", "--tls.require-client-cert"]).nodes
+    wait_until_ready([node.start()], authority=certs / "ca.crt")
+    tool(node, "--certs", certs, "--user", "ada", "put", "a", "1")
+    target.copy("--from", f"flotilla://{node.client}", code=4)
+    target.copy("--from", f"flotillas://ada@{node.client}", "--from-certs", certs)
+    assert target.dump() == {b"a": Row(b"1")}

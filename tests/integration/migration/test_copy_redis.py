@@ -1,0 +1,249 @@
+"""`flotilla copy` from a real Redis, and the rules that hold for every source."""
+
+import contextlib
+import pathlib
+import signal
+import time
+from collections.abc import Iterator
+
+import pytest
+
+from chaos.clusters.addresses import free_ports
+from chaos.clusters.grpc_cluster import slot_of
+from chaos.clusters.processes import stop, wait_until
+from chaos.clusters.redis_server import RedisServer
+from chaos.drills.migration.stores import RedisStore, Row, differences
+from chaos.drills.migration.target import Target
+
+LATER_MS = int(time.time() + 3600) * 1000
+ROWS = {b"k%d" % number: Row(b"v") for number in range(20)}
+
+
+def store_of(server: RedisServer) -> RedisStore:
+    return RedisStore(f"redis://{server.endpoint}", server.host, server.port)
+
+
+@pytest.fixture
+def server(tmp_path: pathlib.Path) -> Iterator[RedisServer]:
+    with RedisServer(tmp_path / "redis") as started:
+        yield started
+
+
+@pytest.fixture
+def source(server: RedisServer) -> RedisStore:
+    store = store_of(server)
+    store.write(ROWS)
+    return store
+
+
+def test_data_arrives_and_the_rest_is_named(source: RedisStore, target: Target) -> None:
+    rows = {b"\xff\0\r\n": Row(bytes(range(256))), b"empty": Row(b""), b"ttl": Row(b"1", LATER_MS),
+            b"largest": Row(b"x" * 2**20), b"hash": Row({b"": b"", b"\0": b"\xff"}, LATER_MS),
+            b"large hash": Row({b"%d" % n: b"y" * 900 for n in range(6000)}, LATER_MS)}
+    source.write({**rows, b"": Row(b"1"), b"k" * 4097: Row(b"1"), b"big": Row(b"x" * (2**20 + 1)),
+                  b"big field": Row({b"a": b"1", b"b": b"x" * 9_000_000})})
+    source.client.rpush("queue", "job")
+    changes = source.client.info()["rdb_changes_since_last_save"]
+    assert target.findings("--from", source.url) == {
+        "": "empty key", "k" * 4097: "key too long", "big": "value too large",
+        "big field": "value too large", "queue": "of type list"}
+    assert not differences(ROWS | rows, target.dump())
+    assert target.client.dbsize() == len(ROWS | rows)
+    assert " 0 written" in target.copy("--from", source.url, "--allow-skipped").stderr
+    assert source.client.info()["rdb_changes_since_last_save"] == changes
+
+    target.client.hset("large hash", "4321", "z")
+    target.client.persist("ttl")
+    target.write({b"k1": None, b"k2": Row(b"w"), b"hash": Row(b""), b"extra": Row(b"")})
+    assert target.findings("--from", source.url, "--verify", "--allow-skipped").items() >= {
+        "large hash": "fields", "ttl": "TTL", "k1": "missing in the target", "k2": "value",
+        "hash": "type", "extra": "only in the target"}.items()
+    assert not target.client.exists("k1")
+
+
+def test_databases_are_never_mixed(source: RedisStore, target: Target) -> None:
+    source.client.move("k0", 3)
+    target.copy("--from", source.url + "/3")
+    assert target.dump().keys() == {b"k0"}
+    assert "1 in database 3" in target.copy("--from", source.url, code=3).stderr
+    assert "no keys" in target.copy("--from", source.url + "/4", "--delete", code=1).stderr
+    assert target.dump() == ROWS
+
+
+def test_existing_keys_change_only_on_request(source: RedisStore, target: Target) -> None:
+    source.write({b"[k]*\\a": Row(b"new"), b"[k]*\\b": Row(b"new")})
+    old = {b"[k]*\\a": Row(b"old"), b"[k]*\\c": Row(b"old"), b"k1": Row(b"outside")}
+    target.write(old)
+    words = ("--from", source.url, "--prefix", "[k]*\\")
+    assert "already has keys" in target.copy(*words, "--follow", code=1).stderr
+    assert target.findings(*words) == {"[k]*\\a": "value"}
+    assert target.dump() == old | {b"[k]*\\b": Row(b"new")}
+    target.copy(*words, "--overwrite")
+    assert target.client.mget(list(old)) == [b"new", b"old", b"outside"]
+    target.copy(*words, "--delete")
+    assert target.client.mget(list(old)) == [b"new", None, b"outside"]
+
+
+def test_every_kind_of_change_is_followed(source: RedisStore, target: Target) -> None:
+    with target.following(source.url + "/0", "--overwrite", "--delete") as copier:
+        target.await_copy()
+        for commands in ("expire k1 999; rename k2 r; del k3 k4; hset k4 f 1; move k5 1",
+                         "persist k1; hset k4 g 2; hdel k4 f", "client kill type pubsub; del k6",
+                         "swapdb 0 1", "flushall; set queue 1; set a 1"):
+            for command in commands.split(";"):
+                source.client.execute_command(*command.split())
+            target.await_copy()
+            assert not differences(source.dump(), target.dump()), commands
+        source.client.pipeline().delete("queue").rpush("queue", "job").execute()
+        assert "1 of type list" in target.copy("--finish", code=3).stderr
+        source.client.set("a", "last")
+        target.copy("--finish", "--allow-skipped")
+        assert target.dump() == {b"a": Row(b"last")}
+        assert copier.wait(30) == 0
+    assert "finished earlier" in target.copy("--finish", code=1).stderr
+    target.client.set("a", "after the switch")
+    target.copy("--from", source.url, "--follow", "--overwrite", "--delete", "--force", code=1)
+    assert target.client.get("a") == b"after the switch"
+
+
+def test_a_lost_source_leaves_the_copy_intact(server: RedisServer, source: RedisStore,
+                                              target: Target) -> None:
+    with target.following(source.url) as copier:
+        target.await_copy()
+        source.client.save()
+        source.client.set("unsaved", "1")
+        server.kill()
+        server.start()
+        target.await_copy()
+        assert target.dump() == ROWS
+
+        server.process.send_signal(signal.SIGSTOP)
+        assert "not caught up" in target.copy("--finish", "--timeout=1s", code=4).stderr
+        assert target.status()["lag_ms"] >= 1000
+        server.kill()
+        (server.folder / "dump.rdb").unlink()
+        server.start()
+        assert copier.wait(60) == 1
+    assert "lacks 20 of" in target.copy("--from", source.url, "--follow", code=1).stderr
+    assert "no copier" in target.copy("--finish", code=4).stderr
+    assert target.copy("--finish", "--force").stdout.startswith("finished")
+    assert target.dump() == ROWS
+
+
+def test_a_skipped_key_is_no_deletion(source: RedisStore, target: Target) -> None:
+    source.client.rpush("jobs", "1")
+    target.client.set("jobs", "own")
+    target.copy("--from", source.url, "--delete", code=3)
+    assert target.client.get("jobs") == b"own"
+
+
+def test_two_sources_share_a_target(source: RedisStore, target: Target,
+                                    tmp_path: pathlib.Path) -> None:
+    with RedisServer(tmp_path / "other") as server:
+        other, shop = store_of(server), ("--prefix", "shop/")
+        other.client.set("shop/a", "1")
+        both = f"{source.url},{server.endpoint}"
+        assert "another primary" in target.copy("--from", both, code=4).stderr
+        with target.following(other.url, *shop) as copier:
+            target.await_copy(*shop)
+            assert stop(copier) == 0
+        assert "a copy of" in target.copy("--from", source.url, "--follow", *shop, code=1).stderr
+        for mode in ("--follow", "--delete"):
+            assert '--exclude "shop/"' in target.copy("--from", source.url, mode, code=1).stderr
+        excluded = ("--exclude", "shop/", "--exclude", "[a,b]")
+        with target.following(source.url, *excluded) as copier:
+            target.await_note("caught up")
+            assert stop(copier) == 0
+        with target.following(other.url, *shop):
+            target.await_copy(*shop)
+            target.copy("--finish", *shop)
+    assert "began with" in target.copy("--from", source.url, "--follow", code=1).stderr
+    with target.following(source.url, *excluded):
+        target.await_note("caught up")
+        source.client.mset({"shop/a": "2", "[a,b]": "2"})
+        target.copy("--finish")
+    assert target.copy("--status").stdout.count("finished") == 2
+    target.copy("--from", source.url, "--verify", *excluded)
+    target.copy("--from", source.url, "--delete", code=1)
+    assert target.dump() == ROWS | {b"shop/a": Row(b"1")}
+
+
+def test_tls_and_a_restricted_user(tmp_path: pathlib.Path, certs: pathlib.Path,
+                                   target: Target) -> None:
+    port, = free_ports(1)
+    with RedisServer(tmp_path, "--tls-port", port, "--tls-ca-cert-file", certs / "ca.crt",
+                     "--tls-cert-file", certs / "node-1.crt", "--tls-key-file",
+                     certs / "node-1.key", "--bind", "127.0.0.1", "127.0.0.2") as server:
+        source = store_of(server)
+        source.write(ROWS | {b"hash": Row({b"f": b"1"})})
+        source.client.execute_command(*"""acl setuser ada on >s3@cr/et ~* &__redis__:invalidate
+            +@read +info +ping +select +asking +subscribe +cluster|nodes +client|id
+            +client|tracking""".split())
+        url = f"rediss://ada:s3%40cr%2Fet@localhost:{port}"
+        tls = ("--from-cert-file", certs / "client-ada.crt", "--from-key-file",
+               certs / "client-ada.key", "--from-ca-file", certs / "ca.crt")
+        assert "s3" not in target.copy("--from", url.replace("%2F", ""), *tls, code=5).stderr
+        for wrong in ((url, *tls[:-1], certs / "other/ca.crt"),
+                      (url.replace("localhost", "127.0.0.2"), *tls)):
+            assert "not trusted" in target.copy("--from", *wrong, code=4).stderr
+        with target.following(url, *tls):
+            target.await_copy()
+            source.client.set("k1", "changed")
+            assert "s3" not in target.copy("--finish").stdout + target.notes()
+        assert target.dump() == source.dump()
+
+
+@pytest.fixture
+def members(tmp_path: pathlib.Path) -> Iterator[list[RedisServer]]:
+    """A cluster of two primaries, and a third node without slots."""
+    with contextlib.ExitStack() as stack:
+        buses = free_ports(3)
+        servers = [stack.enter_context(RedisServer(
+            tmp_path / str(bus), "--cluster-enabled", "yes", "--cluster-port", bus,
+            "--repl-diskless-sync-delay", 0)) for bus in buses]
+        calls = [store_of(server).client.execute_command for server in servers]
+        calls[0]("cluster", "addslotsrange", 0, 8191)
+        calls[1]("cluster", "addslotsrange", 8192, 16383)
+        for number, call in enumerate(calls):
+            call("cluster", "set-config-epoch", number + 1)
+        for number, call in enumerate(calls):
+            call("cluster", "meet", servers[0].host, servers[number - 1].port, buses[number - 1])
+        wait_until(lambda: all(b"state:ok" in call("cluster", "info")
+                               and call("cluster", "nodes").count(b"master") == 3
+                               for call in calls), "the Redis cluster forms")
+        yield servers
+
+
+def test_a_cluster_reshards_and_fails_over(members: list[RedisServer], target: Target) -> None:
+    stores = [store_of(member) for member in members]
+    first, second, third = (store.client.execute_command for store in stores)
+    ids = [call("cluster", "myid") for call in (first, second, third)]
+    rows = ROWS | {b"{b}1": Row(b"1"), b"{b}2": Row({b"f": b"2"})}
+    for key, row in rows.items():
+        stores[slot_of(key) // 8192].write({key: row})
+    target.copy("--from", stores[2].url)
+    assert target.dump() == rows
+
+    slot = slot_of(b"b")
+    with target.following(stores[0].url, "--overwrite", "--delete"):
+        target.await_copy()
+        second("cluster", "setslot", slot, "importing", ids[0])
+        first("cluster", "setslot", slot, "migrating", ids[1])
+        for key in (b"{b}1", b"{b}2"):
+            first("migrate", members[1].host, members[1].port, key, 0, 10_000)
+            target.await_copy()
+            assert target.dump() == rows
+        assert "resharded" in target.copy("--from", stores[0].url, "--verify", code=1).stderr
+        for call in (second, first, third):
+            call("cluster", "setslot", slot, "node", ids[1])
+        second("set", "{b}1", "moved")
+        target.await_copy()
+        assert target.client.get("{b}1") == b"moved"
+
+        third("cluster", "replicate", ids[1])
+        wait_until(lambda: stores[2].client.info()["master_link_status"] == "up", "a replica")
+        third("cluster", "failover", "takeover")
+        wait_until(lambda: stores[1].client.info()["role"] == "slave", "the failover")
+        third("del", "{b}1", "{b}2")
+        target.copy("--finish")
+    assert target.dump() == ROWS
