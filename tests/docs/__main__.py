@@ -35,6 +35,7 @@ PAGES = [
     Page("docs/recipes.md", setups.default_cluster),
     Page("docs/coordination.md", setups.default_cluster),
     Page("docs/data-model.md", setups.default_cluster),
+    Page("docs/migration.md", setups.cluster_and_redis),
     Page("docs/python.md", setups.default_cluster),
 ]
 # These need the image, whose first build takes minutes, so scripts/compose-test runs them.

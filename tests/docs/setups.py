@@ -12,6 +12,7 @@ from chaos.clusters.compose import compose_program
 from chaos.clusters.local_cluster import LocalCluster
 from chaos.clusters.node import PROGRAMS, Node, plan, with_redis_ports
 from chaos.clusters.python_api import SOURCE
+from chaos.clusters.redis_server import RedisServer
 from chaos.demos import lasting_cluster
 from tests.docs.runner import COMMAND_SECONDS_MAX, Shells
 from tests.docs.terminal import Terminal
@@ -47,16 +48,25 @@ def _one_shell(directory: pathlib.Path, environment: Mapping[str, str],
 
 
 @contextlib.contextmanager
-def default_cluster(scratch: pathlib.Path) -> Iterator[Shells]:
+def default_cluster(scratch: pathlib.Path, **variables: str) -> Iterator[Shells]:
     """Three nodes without TLS, and a shell in an empty directory that is set up to use them."""
     nodes = with_redis_ports(plan(scratch))
     (scratch / "home").mkdir()
     environment = _environment(PATH=f"{PROGRAMS}:/usr/bin:{os.environ['PATH']}",
                                PYTHONPATH=str(SOURCE / "client" / "python"),
                                FLOTILLA_SOURCE=str(SOURCE),
-                               FLOTILLA_ENDPOINTS=",".join(node.client for node in nodes))
+                               FLOTILLA_ENDPOINTS=",".join(node.client for node in nodes),
+                               **variables)
     with LocalCluster(nodes), _one_shell(scratch / "home", environment,
                                          _usual_ports(nodes)) as shells:
+        yield shells
+
+
+@contextlib.contextmanager
+def cluster_and_redis(scratch: pathlib.Path) -> Iterator[Shells]:
+    """The default cluster, and an empty Redis at $SOURCE."""
+    with (RedisServer(scratch / "redis") as server,
+          default_cluster(scratch, SOURCE=f"redis://{server.endpoint}") as shells):
         yield shells
 
 
