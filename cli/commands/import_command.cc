@@ -9,6 +9,7 @@
 
 #include "cli/commands/import_window.h"
 #include "cli/commands/transfer_commands.h"
+#include "cli/records/foreign_data.h"
 #include "cli/records/input_form.h"
 
 namespace flotilla::cli {
@@ -18,6 +19,9 @@ namespace {
 // The default is long enough for a failover or two; --timeout overrides it.
 constexpr std::chrono::milliseconds kImportTimeout = std::chrono::seconds(60);
 constexpr size_t kRecordsShown = 10;
+constexpr const char* kBase64Note =
+    "all keys and values look like base64, which import does not decode; "
+    "for data from etcd, use flotilla copy --from etcd://HOST:PORT";
 
 // Finds what every cluster refuses, whatever its settings.
 std::optional<Flaw> CheckLimits(const Record& record) {
@@ -100,11 +104,13 @@ class Importer {
     const std::unique_ptr<RecordReader> reader = form_.NewReader(text);
     uint64_t records = 0;
     HashSequence hashes;
+    bool all_base64 = !arguments_.input.chooses_columns();
     for (Record record; reader->Read(record);) {
       // A slow pipe's first record may come after the preview.
       if (!has_previewed_records_ && pass == ByteSource::Pass::kFinal) {
         if (auto foreign = reader->RefuseForeign()) return foreign;
       }
+      all_base64 = all_base64 && LooksLikeBase64(record);
       if (++records <= arguments_.input.skip) continue;
       hashes.Check(record);
       if (!take(record)) return std::nullopt;
@@ -116,6 +122,7 @@ class Importer {
     if (!text.has_read_all()) return text.flaw();
     notes_ = reader->notes();
     if (records == 0) notes_.insert("the input holds no records");
+    if (records > 0 && all_base64 && reader->marks().begins == 0) notes_.insert(kBase64Note);
     std::optional<Flaw> flaw = CheckCount(reader->marks(), records);
     // The preview lets this pass, so that --partial stores the records before the hash.
     if (!flaw.has_value() && pass == ByteSource::Pass::kFinal) flaw = hashes.CheckEnd();

@@ -66,15 +66,18 @@ Flaw EtcdJsonFlaw() {
                     R"({key:{base64:.key},value:{base64:(.value//"")}}' FILE | flotilla import)");
 }
 
-// Accepts only base64 as etcd writes it. etcd leaves out a field that is empty.
-std::optional<std::string> DecodeEtcdField(const nlohmann::json& object, const char* name) {
-  const auto found = object.find(name);
-  if (found == object.end() || found->is_null()) return std::string();
-  const auto* const text = found->get_ptr<const std::string*>();
+// Accepts only base64 as etcd writes it.
+std::optional<std::string> DecodeStrictBase64(const std::string& text) {
   std::string bytes;
-  if (text == nullptr || !absl::Base64Unescape(*text, &bytes) || absl::Base64Escape(bytes) != *text)
-    return std::nullopt;
+  if (!absl::Base64Unescape(text, &bytes) || absl::Base64Escape(bytes) != text) return std::nullopt;
   return bytes;
+}
+
+// etcd leaves out a field that is empty.
+bool IsAbsentOrBase64(const nlohmann::json& object, const char* name) {
+  const auto found = object.find(name);
+  if (found == object.end() || found->is_null()) return true;
+  return found->is_string() && DecodeStrictBase64(found->get_ref<const std::string&>()).has_value();
 }
 
 }  // namespace
@@ -113,32 +116,31 @@ std::optional<Flaw> RefuseEtcdResponse(std::string_view start) {
   return has_revision && !has_other_field ? std::optional(EtcdJsonFlaw()) : std::nullopt;
 }
 
+bool LooksLikeBase64(const Record& record) {
+  const std::string key = DecodeStrictBase64(record.key).value_or("");
+  return !key.empty() && std::ranges::all_of(key, [](char c) { return c >= ' ' && c <= '~'; }) &&
+         DecodeStrictBase64(record.value).has_value();
+}
+
 void EtcdRecordDetector::Observe(const nlohmann::json& object) {
-  const bool has_revisions = object.contains("mod_revision") && object.contains("create_revision");
-  if (!has_revisions && all_look_encoded_ == false) return;
-  const std::string key = DecodeEtcdField(object, "key").value_or("");
-  const bool is_encoded = !key.empty() && DecodeEtcdField(object, "value").has_value();
-  all_look_encoded_ = all_look_encoded_.value_or(true) && is_encoded &&
-                      std::ranges::all_of(key, [](char c) { return c >= ' ' && c <= '~'; });
-  if (!has_revisions) return;
+  if (!object.contains("mod_revision") || !object.contains("create_revision")) return;
+  const bool is_encoded = IsAbsentOrBase64(object, "key") && IsAbsentOrBase64(object, "value");
   (is_encoded ? has_encoded_ : has_decoded_) = true;
   const auto lease = object.find("lease");
   has_lease_ |= lease != object.end() && !lease->is_null() && *lease != 0 && *lease != "0";
 }
 
 std::optional<Flaw> EtcdRecordDetector::Refusal() const {
-  return has_encoded_ && !has_decoded_ ? std::optional(EtcdJsonFlaw()) : std::nullopt;
+  if (!has_encoded_ || has_decoded_) return std::nullopt;
+  Flaw flaw = EtcdJsonFlaw();
+  flaw.why += "; if you have decoded them, --key-column key stores them unchanged";
+  return flaw;
 }
 
 void EtcdRecordDetector::AddNotes(std::set<std::string>& notes) const {
   if (has_lease_) {
     notes.insert(
         "keys that had a lease in etcd never expire here; jq 'select(.lease|not)' leaves them out");
-  }
-  if (all_look_encoded_ == true) {
-    notes.insert(
-        "all keys and values look like base64, which import does not decode; "
-        "for data from etcd, use flotilla copy --from etcd://HOST:PORT");
   }
 }
 

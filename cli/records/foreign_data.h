@@ -16,6 +16,9 @@ namespace flotilla::cli {
 std::optional<Flaw> RefuseDatabaseFile(std::string_view start);
 std::optional<Flaw> RefuseEtcdResponse(std::string_view start);
 
+// Whether the value is base64, and the key is the base64 of printable text.
+bool LooksLikeBase64(const Record& record);
+
 // Recognizes the elements of "kvs" in etcd's JSON. They look like import's own records, but their
 // keys and values are in base64.
 class EtcdRecordDetector {
@@ -32,8 +35,6 @@ class EtcdRecordDetector {
   bool has_encoded_ = false;
   bool has_decoded_ = false;
   bool has_lease_ = false;
-  // Of all records; empty before the first.
-  std::optional<bool> all_look_encoded_;
 };
 
 }  // namespace flotilla::cli

@@ -63,10 +63,11 @@ def test_a_snapshot_is_recognized(shell: Shell) -> None:
 
 
 @pytest.mark.parametrize("change, note", [
-    ("{key, value}", "look like base64"), ("(.key, .value) |= @base64d", "had a lease")])
+    ("{key, value}", "look like base64"), ("[.key, .value] | @tsv", "look like base64"),
+    ("(.key, .value) |= @base64d", "had a lease")])
 def test_records_that_the_user_has_changed_are_stored_with_a_note(
         shell: Shell, change: str, note: str) -> None:
-    command = f"jq '.kvs[] | select(.value) | {change}' <<<'{RESPONSE}' | flotilla import"
+    command = f"jq -r '.kvs[] | select(.value) | {change}' <<<'{RESPONSE}' | flotilla import"
     assert note in shell.run(command).stderr
     assert len(shell.records()) == 3
 
