@@ -59,6 +59,7 @@ struct ReplicaStatus {
   ClusterId restored_from;  // none unless the shard was filled from a backup
   bool restoring = false;   // a restore has begun and not finished, so clients are refused
   uint64_t leases = 0;
+  uint64_t lease_lock_waiters = 0;  // for locks and elections; only a leader has any
   uint64_t watched_ranges = 0;
   uint64_t history_bytes = 0;
   // Transactions across shards that have locks here, and those that have their record here.

@@ -61,6 +61,7 @@ ReplicaStatus Replica::Status() const {
   status.divergent = !status.failed && scrubber_.ReportsDivergence();
   status.failure = std::string(StdView(failure().message()));
   status.leases = shared_.applied.expiry.leases;
+  status.lease_lock_waiters = requests_.lease_locks().CountWaiters();
   status.watched_ranges = shared_.applied.history.ranges;
   status.history_bytes = shared_.applied.history.bytes;
   status.txn_locks = shared_.applied.txns.parts.size();

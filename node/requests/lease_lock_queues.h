@@ -37,6 +37,8 @@ class LeaseLockQueues {
       : clock_(clock), propose_(std::move(propose)) {}
 
   bool empty() const { return queues_.empty(); }
+  // Leaves out the requests that are being proposed, which may find their lock free.
+  size_t CountWaiters() const { return timeouts_.size(); }
 
   // `lock` is the command of `write`.
   void Add(PendingWrite write, kv::Lock lock);

@@ -28,6 +28,7 @@ namespace relay_wire = flotilla::internal::v1;
 
 // Limits a call whose caller has set no deadline. A split may take this long to begin.
 constexpr std::chrono::seconds kLongestRelayedCall{90};
+constexpr std::chrono::seconds kLongestOwnCall{2};
 
 class PeerRelay final : public Relay {
  public:
@@ -64,20 +65,33 @@ class PeerRelay final : public Relay {
       return true;
     }
     if (NodeId(id) == peers_.options.self) return false;
-    const node::NodeStatus status = node_.Status();
-    if (const std::string obstacle = Connect(NodeId(id), status); !obstacle.empty()) {
-      finish(Unreachable(NodeId(id), obstacle));
-      return true;
-    }
-    relay_wire::RelayRequest wrapped;
-    wrapped.set_cluster_id(status.cluster.value());
-    wrapped.set_node_id(id);
-    wrapped.set_type(request.GetTypeName());
-    wrapped.set_request(request.SerializeAsString());
-    wrapped.set_user(caller.user());
-    wrapped.set_address(caller.credentials().address);
-    Send(wrapped, GrpcContextOf(rpc).deadline(), response, finish);
+    PassOn(NodeId(id), caller, request, GrpcContextOf(rpc).deadline(), response, finish);
     return true;
+  }
+
+  void Call(NodeId target, const Caller& caller, const Message& request, Message& response,
+            const FinishCall& finish) override {
+    if (!target.is_none() && target != peers_.options.self) {
+      const auto deadline = std::chrono::system_clock::now() + kLongestOwnCall;
+      return PassOn(target, *caller, request, deadline, response, finish);
+    }
+    const Method& method = by_type_.at(request.GetTypeName());
+    Admit(caller, method.needed, finish,
+          [&method, &request, &response, finish](const Caller& admitted) {
+            method.handle(admitted, request, response, finish);
+          });
+  }
+
+  // The metadata shard lacks a node that has only just come.
+  std::set<NodeId> Nodes() const override {
+    const node::NodeStatus status = node_.Status();
+    std::set<NodeId> nodes(status.connected.begin(), status.connected.end());
+    nodes.insert(peers_.options.self);
+    for (const sharding::NodeRecord& record : status.metadata.nodes) nodes.insert(record.node);
+    if (status.metadata.nodes.empty()) {
+      for (const node::NodeAddress& peer : status.peers) nodes.insert(peer.node);
+    }
+    return nodes;
   }
 
   void Stop() override {
@@ -97,6 +111,22 @@ class PeerRelay final : public Relay {
     relay_wire::RelayResponse answer;
     grpc::Status status;
   };
+
+  void PassOn(NodeId peer, const AuthContext& caller, const Message& request,
+              std::chrono::system_clock::time_point deadline, Message& response,
+              const FinishCall& finish) {
+    const node::NodeStatus status = node_.Status();
+    if (const std::string obstacle = Connect(peer, status); !obstacle.empty())
+      return finish(Unreachable(peer, obstacle));
+    relay_wire::RelayRequest wrapped;
+    wrapped.set_cluster_id(status.cluster.value());
+    wrapped.set_node_id(peer.value());
+    wrapped.set_type(request.GetTypeName());
+    wrapped.set_request(request.SerializeAsString());
+    wrapped.set_user(caller.user());
+    wrapped.set_address(caller.credentials().address);
+    Send(wrapped, deadline, response, finish);
+  }
 
   // Returns why no call can go to the peer, or "" once it has a channel. A peer without a
   // connection is refused at once, so that the caller has time to try through another node.

@@ -50,6 +50,7 @@ class ReplicaRequests {
   ReplicaReads& reads() { return reads_; }
   const ReplicaReads& reads() const { return reads_; }
   const Transactions& transactions() const { return txns_; }
+  const LeaseLockQueues& lease_locks() const { return locks_; }
   size_t pending_writes() const { return writes_.size(); }
   size_t pending_reads() const { return reads_.size(); }
   double per_second() const { return load_.per_second(); }

@@ -64,6 +64,12 @@ bool Guard::AllowsAllKeys(std::string_view principal) {
          account->KeysTo(node::Action::kWrite).Covers({});
 }
 
+bool Guard::Allows(std::string_view principal, node::Action action, const std::string& key) const {
+  if (!policy_.enabled) return knows_policy();
+  const Account* const account = policy_.Find(principal);
+  return account != nullptr && account->KeysTo(action).Covers({key, key + '\0'});
+}
+
 UserQuota* Guard::LimitedQuotaOf(const std::string& user) {
   const auto found = quotas_.find(user);
   return found != quotas_.end() && found->second.LimitsRequests() ? &found->second : nullptr;

@@ -109,14 +109,14 @@ class CoordinationAdminService final : public RpcService {
                                const FinishCall& finish) {
       this->Handle(caller, request, response, finish);
     };
-    const auto serve = [&](auto method, Relay* relay) {
-      ServeRelayed(calls, method, gateway_.guard(), relay, Clearance::kConfirmedAdministrator,
+    const auto serve = [&](auto method) {
+      ServeRelayed(calls, method, gateway_.guard(), relay_, Clearance::kConfirmedAdministrator,
                    handle);
     };
-    serve(&Methods::RequestListLeases, nullptr);
-    serve(&Methods::RequestListLockQueues, nullptr);
-    serve(&Methods::RequestListWatches, relay_);
-    serve(&Methods::RequestRevokeLeases, nullptr);
+    serve(&Methods::RequestListLeases);
+    serve(&Methods::RequestListLockQueues);
+    serve(&Methods::RequestListWatches);
+    serve(&Methods::RequestRevokeLeases);
   }
 
  private:

@@ -5,6 +5,7 @@
 
 #include <functional>
 #include <memory>
+#include <set>
 
 #include "server/core/grpc/admission.h"
 #include "server/core/rpc/call_acceptor.h"
@@ -31,6 +32,12 @@ class Relay : public RpcService {
   // Returns false if the call is for this node. Otherwise `finish` runs, at once or later.
   virtual bool Forward(const ServerCall& rpc, const AuthContext& caller, const Message& request,
                        Message& response, const FinishCall& finish) = 0;
+  // Makes a call in the caller's name. A `target` of none is this node; any other has two seconds
+  // to answer. `finish` runs at once or later, and must keep both messages alive.
+  virtual void Call(NodeId target, const Caller& caller, const Message& request, Message& response,
+                    const FinishCall& finish) = 0;
+  // The nodes of the cluster, including this one and those that are down.
+  virtual std::set<NodeId> Nodes() const = 0;
   // Fails the calls that wait for another node, and all later ones.
   virtual void Stop() = 0;
 };

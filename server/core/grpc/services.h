@@ -55,7 +55,7 @@ struct Diagnostics {
   std::string log;
 };
 // flotilla.v1.DebugService. `diagnose` runs on the node's executor.
-std::unique_ptr<RpcService> NewDebugService(Guard& guard, Relay* relay,
+std::unique_ptr<RpcService> NewDebugService(Gateway& gateway, Relay& relay,
                                             std::function<Diagnostics()> diagnose);
 
 // grpc.reflection.v1alpha.ServerReflection, which describes the others and itself.

@@ -5,9 +5,9 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
-#include "base/utf8.h"
 #include "flotilla/v1/kv.pb.h"
 #include "nlohmann/json.hpp"
+#include "server/core/rest/json_bytes.h"
 #include "server/core/rest/json_reply.h"
 
 namespace flotilla::server {
@@ -16,21 +16,11 @@ namespace {
 
 using Json = nlohmann::ordered_json;
 
-std::string OneLine(const Json& json) {
-  return json.dump(-1, ' ', false, Json::error_handler_t::replace);
-}
-
 HttpReply Reply(const Json& json) { return JsonReply(OneLine(json)); }
 
-// The tool's JSON has the same form.
-Json JsonOf(const std::string& bytes) {
-  if (IsUtf8(bytes)) return bytes;
-  return {{"base64", absl::Base64Escape(bytes)}};
-}
-
 Json JsonOf(const v1::KeyValue& row, bool keys_only) {
-  Json json = {{"key", JsonOf(row.key())}};
-  if (!keys_only) json["value"] = row.is_hash() ? Json() : JsonOf(row.value());
+  Json json = {{"key", JsonOfBytes(row.key())}};
+  if (!keys_only) json["value"] = row.is_hash() ? Json() : JsonOfBytes(row.value());
   json["version"] = row.version();
   if (row.expire_time_ms() != 0) json["expire_time_ms"] = row.expire_time_ms();
   if (row.is_hash()) json["is_hash"] = true;
@@ -73,7 +63,7 @@ HttpReply Found(const KeyRequest& asked, const v1::GetResponse& got) {
     return {.status = 304};
   if (asked.raw) return RawValue(got.row());
   Json json = JsonOf(got.row(), asked.keys_only);
-  json["key"] = JsonOf(asked.key);
+  json["key"] = JsonOfBytes(asked.key);
   return Reply(json);
 }
 

@@ -66,7 +66,9 @@ void JobRunner::Run(std::unique_ptr<Job> job) {
   std::vector<sharding::Slot> slots;
   for (const std::string& key : job->keys) slots.push_back(sharding::SlotOf(key));
   SortUnique(slots);
-  job->deadline = context_.shards.gateway().clock().Now() + context_.policy.timeout;
+  const MonoTime now = context_.shards.gateway().clock().Now();
+  context_.shards.gateway().key_sampler().CountScript(job->keys, job->auth->user(), now);
+  job->deadline = now + context_.policy.timeout;
   job->seed = random_.Next();
   const auto [place, is_new] = queues_.try_emplace({std::move(slots), job->auth->user()});
   place->second.waiting.push_back(std::move(job));

@@ -8,6 +8,7 @@
 #include "flotilla/console/v1/report.pb.h"
 #include "server/core/codec/cluster_codec.h"
 #include "server/core/rest/json_reply.h"
+#include "server/network/console/listings.h"
 #include "server/network/console/status_json.h"
 
 namespace flotilla::server {
@@ -20,6 +21,18 @@ GuardedHandler ForUsers(std::function<void(const AuthContext&, const HttpRespond
                                       const HttpResponder& respond) {
     if (auth->is_logged_in()) return handle(*auth, respond);
     respond([error = ToHttpError(false, auth->RefuseStatus())] { return ErrorReply(error); });
+  };
+}
+
+// Wraps a handler whose reply names keys. Without --http.keys, the port may be open to people who
+// must not learn them.
+GuardedHandler NamingKeys(const ServerOptions& options, GuardedHandler handle) {
+  if (options.http_keys) return handle;
+  return [](const HttpRequest&, const std::shared_ptr<AuthContext>&, const HttpResponder& respond) {
+    respond([] {
+      return ErrorReply(Refusal(false, 403, "DISABLED",
+                                "this node names no keys over HTTP; start it with --http.keys"));
+    });
   };
 }
 
@@ -69,9 +82,11 @@ GuardedHandler SlowRequestsHandler(const Reporter& reporter, const ServerOptions
 }  // namespace
 
 std::map<std::string, GuardedHandler> ConsoleHandlers(const ServerOptions& options, Survey& survey,
-                                                      Reporter& reporter,
-                                                      std::shared_ptr<const LoginTickets> tickets) {
-  return {{"/v1/cluster", ClusterHandler(survey, reporter, std::move(tickets), options.http_keys)},
+                                                      Reporter& reporter, Relay& relay,
+                                                      const HttpBackends& backends) {
+  return {{"/v1/cluster", ClusterHandler(survey, reporter, backends.tickets, options.http_keys)},
+          {"/v1/coordination", NamingKeys(options, CoordinationHandler(relay, backends.gateway))},
+          {"/v1/hot-keys", NamingKeys(options, HotKeysHandler(relay))},
           {"/v1/slow-requests", SlowRequestsHandler(reporter, options)}};
 }
 

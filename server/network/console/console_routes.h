@@ -7,16 +7,18 @@
 #include <string>
 
 #include "server/config/server_options.h"
+#include "server/core/grpc/relay.h"
 #include "server/core/http/guarded_pages.h"
+#include "server/core/rest/http_routes.h"
 #include "server/network/console/reporter.h"
 #include "server/network/console/survey.h"
 
 namespace flotilla::server {
 
-// Returns the handlers by path. The survey and the reporter outlive them.
+// Returns the handlers by path. The survey, the reporter and the relay outlive them.
 std::map<std::string, GuardedHandler> ConsoleHandlers(const ServerOptions& options, Survey& survey,
-                                                      Reporter& reporter,
-                                                      std::shared_ptr<const LoginTickets> tickets);
+                                                      Reporter& reporter, Relay& relay,
+                                                      const HttpBackends& backends);
 
 }  // namespace flotilla::server
 

@@ -8,6 +8,7 @@
 #include "server/core/codec/cluster_codec.h"
 #include "server/core/codec/grpc_status.h"
 #include "server/core/rpc/call_acceptor.h"
+#include "server/core/watch/open_watches.h"
 #include "server/network/peer/peer_identity.h"
 #include "server/network/sockets/grpc_calls.h"
 
@@ -48,11 +49,12 @@ void DropOldOperations(std::vector<node::OperationStatus>& operations) {
 
 class ReportService final : public Reporter {
  public:
-  ReportService(node::Node& node, StatusService& status, Gateway& gateway,
+  ReportService(StatusService& status, Gateway& gateway, const WatchHub& hub,
                 const CredentialsFactory& credentials, std::string http_address)
-      : node_(node),
+      : node_(gateway.node()),
         status_(status),
         gateway_(gateway),
+        hub_(hub),
         credentials_(credentials),
         http_address_(std::move(http_address)),
         started_(gateway.clock().Now()) {}
@@ -82,6 +84,7 @@ class ReportService final : public Reporter {
       EncodeOperations(*operations, report.mutable_operations());
     }
     CountTraffic(*report.mutable_traffic());
+    CountCoordination(*report.mutable_coordination());
     ListSlowRequests(kSlowRequestsShown, report);
   }
 
@@ -104,9 +107,20 @@ class ReportService final : public Reporter {
     traffic.set_conflicts(totals.conflicts);
   }
 
+  void CountCoordination(report_wire::Coordination& counts) const {
+    const node::NodeStatus status = node_.Status();
+    for (const node::ReplicaStatus& replica : status.replicas) {
+      if (replica.raft.role != raft::Role::kLeader) continue;
+      counts.set_leases(counts.leases() + replica.leases);
+      counts.set_lock_waiters(counts.lock_waiters() + replica.lease_lock_waiters);
+    }
+    counts.set_watches(hub_.open_watches().by_number().size());
+  }
+
   node::Node& node_;
   StatusService& status_;
   Gateway& gateway_;
+  const WatchHub& hub_;
   const CredentialsFactory& credentials_;
   const std::string http_address_;
   const MonoTime started_;
@@ -114,10 +128,11 @@ class ReportService final : public Reporter {
 
 }  // namespace
 
-std::unique_ptr<Reporter> Reporter::Create(node::Node& node, StatusService& status,
-                                           Gateway& gateway, const CredentialsFactory& credentials,
+std::unique_ptr<Reporter> Reporter::Create(StatusService& status, Gateway& gateway,
+                                           const WatchHub& hub,
+                                           const CredentialsFactory& credentials,
                                            std::string http_address) {
-  return std::make_unique<ReportService>(node, status, gateway, credentials,
+  return std::make_unique<ReportService>(status, gateway, hub, credentials,
                                          std::move(http_address));
 }
 

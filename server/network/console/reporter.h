@@ -7,6 +7,7 @@
 
 #include "server/core/gateway/gateway.h"
 #include "server/core/grpc/cluster_service.h"
+#include "server/core/watch/watch_hub.h"
 
 namespace flotilla::console::v1 {
 class NodeReport;
@@ -18,7 +19,8 @@ namespace flotilla::server {
 class Reporter : public RpcService {
  public:
   // All references outlive the reporter.
-  static std::unique_ptr<Reporter> Create(node::Node& node, StatusService& status, Gateway& gateway,
+  static std::unique_ptr<Reporter> Create(StatusService& status, Gateway& gateway,
+                                          const WatchHub& hub,
                                           const CredentialsFactory& credentials,
                                           std::string http_address);
 

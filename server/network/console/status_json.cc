@@ -151,6 +151,27 @@ Json TransactionsJson(const ClusterStatus& cluster) {
           {"snapshot_reads", snapshots}};
 }
 
+Json CoordinationCounts(const std::vector<NodeAnswer>& answers) {
+  uint64_t leases = 0;
+  uint64_t lock_waiters = 0;
+  uint64_t watches = 0;
+  std::vector<uint64_t> missing;
+  for (const NodeAnswer& answer : answers) {
+    if (answer.report == nullptr || !answer.report->has_coordination()) {
+      missing.push_back(answer.node_id);
+      continue;
+    }
+    leases += answer.report->coordination().leases();
+    lock_waiters += answer.report->coordination().lock_waiters();
+    watches += answer.report->coordination().watches();
+  }
+  std::ranges::sort(missing);
+  return {{"leases", leases},
+          {"lock_waiters", lock_waiters},
+          {"watches", watches},
+          {"missing_nodes", missing}};
+}
+
 Json OperationJson(const ClusterOperation& operation) {
   return {{"operation_id", operation.operation_id},
           {"what", operation.what},
@@ -225,6 +246,7 @@ std::string ClusterJson(const std::vector<NodeAnswer>& answers, const Viewer& vi
                  {"directory", directory.has_value() ? ShardJson(*directory) : Json()},
                  {"operations", OperationsJson(answers, cluster.directory().leader_node_id)},
                  {"transactions", TransactionsJson(cluster)},
+                 {"coordination", CoordinationCounts(answers)},
                  {"slow_requests", AllSlowRequests(answers)},
                  {"bucket_bounds_ms", BucketBounds()}});
 }

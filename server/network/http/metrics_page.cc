@@ -49,6 +49,8 @@ constexpr ReplicaFamily kReplicaFamilies[] = {
      [](const Replica& r) { return Count(r.engine_durable.value()); }},
     {"flotilla_leases", "Leases that the replica stores.",
      [](const Replica& r) { return Count(r.leases); }},
+    {"flotilla_lock_waiters", "Clients that wait at this leader for a lock or an election.",
+     [](const Replica& r) { return Count(r.lease_lock_waiters); }},
     {"flotilla_watched_ranges", "Ranges of keys whose changes the replica records.",
      [](const Replica& r) { return Count(r.watched_ranges); }},
     {"flotilla_watch_history_bytes", "The size of the changes that the replica keeps for watches.",

@@ -85,7 +85,7 @@ export function showTransactions({transactions, health}, sample) {
     `${duration(age * 1000)}, in shard ${shard}`);
   show(byId("transactions"), row("Open", count(transactions.open)),
     row("Oldest", age > 0 ? oldest : "–"),
-    row("Requests that wait for locks", count(transactions.waiting_requests)),
+    row("Requests that wait for a transaction", count(transactions.waiting_requests)),
     row("Calls that fail with a conflict", `${count(sample?.conflicts ?? 0)}/s`),
     row("Open snapshot reads", count(transactions.snapshot_reads)));
 }
@@ -130,13 +130,15 @@ function replicaChip(replica) {
 function shardRow(shard) {
   const isData = shard.shard_id !== 0;
   const slots = shard.shard_version === 0 ? "unknown" : `${shard.first_slot}–${shard.last_slot}`;
+  const rate = `${count(shard.requests_per_second)}/s`;
   return html("tr",
     html("th", {scope: "row"}, isData ? `Shard ${shard.shard_id}` : "Metadata"),
     isData ? html("td", {"data-label": "slots"}, slots) : html("td"),
     html("td.replicas", shard.leader_node_id === 0 && html("span.chip.bad.solid", "no leader"),
       shard.replicas.map(replicaChip)),
     html("td.figure", size(shard.bytes)),
-    html("td.figure", `${count(shard.requests_per_second)}/s`));
+    html("td.figure",
+      isData ? html("a", {href: `#hot/${shard.shard_id}`, title: "Hot keys"}, rate) : rate));
 }
 
 export function showShards({shards, directory}) {
@@ -146,6 +148,7 @@ export function showShards({shards, directory}) {
     html("th.figure", "Size"), html("th.figure", "Requests")];
   show(byId("shards"),
     html("p.muted", "Shards with problems come first. Lag is in log entries behind the leader.",
+      " A request rate links to the shard's hot keys.",
       all.length > SHARDS_SHOWN && ` These are ${SHARDS_SHOWN} of ${all.length}.`),
     html("table", html("thead", html("tr", heads)),
       html("tbody", all.slice(0, SHARDS_SHOWN).map(shardRow))));

@@ -4,9 +4,11 @@ import {call, hasCredentials, signIn, usesTicket} from "./api.js";
 import {showCharts} from "./charts.js";
 import {showMaintenance, showNodes, showOperations, showShards, showTransactions}
   from "./cluster.js";
+import {coordination, showCoordination} from "./coordination.js";
 import {byId} from "./dom.js";
 import {capital, clock} from "./format.js";
 import {showHealth, showSilence} from "./health.js";
+import {hotKeys, showHotKeys} from "./hot_keys.js";
 import {forgetKeys, showKeys} from "./keys.js";
 import {showRing} from "./ring.js";
 import {showSlowRequests} from "./slow.js";
@@ -34,16 +36,22 @@ const VIEWS = {
   },
   shards: showShards,
   keys: showKeys,
+  hot: showHotKeys,
+  coordination: showCoordination,
   slow: showSlowRequests,
 };
 
 function showView() {
-  const chosen = Object.keys(VIEWS).find((name) => location.hash === `#${name}`) ?? "overview";
+  const [wanted, detail] = location.hash.slice(1).split("/");
+  const chosen = Object.hasOwn(VIEWS, wanted) ? wanted : "overview";
   for (const name of Object.keys(VIEWS)) {
     byId(`view-${name}`).hidden = name !== chosen || last === null;
     document.querySelector(`nav [href="#${name}"]`).ariaCurrent = name === chosen ? "page" : null;
   }
-  if (last !== null) VIEWS[chosen](last.cluster);
+  // A list would be stale when its view opens again, and the next user may have other rights.
+  if (byId("view-hot").hidden) hotKeys.forget();
+  if (byId("view-coordination").hidden) coordination.forget();
+  if (last !== null) VIEWS[chosen](last.cluster, detail);
 }
 
 function showCluster(cluster) {

@@ -10,6 +10,8 @@ const STAGES = {
   log_sync: {tone: "hue-2", words: "waiting for the leader's disk"},
   replication: {tone: "hue-0", words: "waiting for a majority to store it"},
   apply: {tone: "hue-1", words: "being applied to the storage engine"},
+  prepare: {tone: "hue-4", words: "waiting for the other shards to lock its keys"},
+  commit: {tone: "hue-3", words: "waiting for its decision to be stored"},
   read_index: {tone: "hue-0", words: "waiting for a majority to confirm the leader"},
   read: {tone: "hue-3", words: "catching up and reading the storage engine"},
 };
