@@ -16,6 +16,16 @@ namespace {
 
 constexpr const char* kCoordination = "Watches, leases and locks";
 
+// "lock list" and "watch list" look like "lease list", but they block on the key "list".
+template <typename Arguments, ExitCode (*Run)(Context&, const Arguments&)>
+ExitCode RunWithListingHint(Context& context, const Arguments& arguments) {
+  if (arguments.key == "list") {
+    context.environment().err << "note: \"list\" is taken as a key; for a listing, use: flotilla "
+                              << (context.command == "lock" ? "locks" : "watches") << "\n";
+  }
+  return Run(context, arguments);
+}
+
 void AddWatch(CommandTree& tree) {
   auto watch = std::make_shared<WatchArguments>();
   CLI::App* command = tree.AddWithJson(
@@ -36,7 +46,7 @@ void AddWatch(CommandTree& tree) {
       "An event is PUT, DELETE or EXPIRE. The watch continues through failovers. If the changes "
       "after its cursor are no longer stored, the exit code is 8; with --initial it prints the "
       "existing keys again instead.");
-  tree.OnRun(command, RunWatch, watch);
+  tree.OnRun(command, RunWithListingHint<WatchArguments, RunWatch>, watch);
 }
 
 void AddLeaseId(CLI::App& command, std::string& id) {
@@ -57,6 +67,8 @@ void AddOwnedListing(CommandTree& tree, CLI::App* command,
                      ExitCode (*run)(Context&, const OwnerArguments&)) {
   auto listing = std::make_shared<OwnerArguments>();
   command->add_option("--owner", listing->owner, "List only those of this user")->type_name("USER");
+  AddNumber(*command, "--limit", listing->limit,
+            "Stop after this many rows (default: 1000 on a terminal, otherwise all)", {.min = 1});
   command->footer("With access control on, this needs an administrator.");
   tree.OnRun(command, run, listing);
 }
@@ -77,6 +89,7 @@ void AddLease(CommandTree& tree) {
   CLI::App* command = add("grant", "Create a lease and print its id", RunLeaseGrant);
   AddKey(*command, lease->key);
   AddTtl(*command, lease->ttl, "The lease ends this long after its last renewal (default: 10s)");
+  command->get_option("--ttl")->each([lease](const std::string&) { lease->has_ttl = true; });
   command->footer(
       "The key is not written. The lease can hold it, and other keys with the same {hash tag}.");
 
@@ -137,7 +150,7 @@ void AddLock(CommandTree& tree) {
       "The command gets the fencing token in FLOTILLA_FENCING_TOKEN, and its exit code is passed "
       "on. If the lock is lost, its process tree is stopped and the exit code is 7. Without a "
       "command, the CLI prints the token and holds the lock until interrupted.");
-  tree.OnRun(command, RunLock, lock);
+  tree.OnRun(command, RunWithListingHint<LockArguments, RunLock>, lock);
 }
 
 void AddElection(CommandTree& tree) {

@@ -73,6 +73,8 @@ struct LocateArguments {
 };
 // Exit code 4 if no reachable node has a replica of some key's shard.
 ExitCode RunLocate(Context& context, const LocateArguments& arguments);
+// Returns null if none of the shards has the slot.
+const ShardStatus* OwnerOfSlot(const std::vector<ShardStatus>& shards, uint32_t slot);
 
 }  // namespace flotilla::cli
 

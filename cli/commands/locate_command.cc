@@ -14,17 +14,6 @@ namespace {
 
 using nlohmann::ordered_json;
 
-// A replica that has not applied a split yet still claims the slots of both halves. The claim with
-// the highest version is the current one.
-const ShardStatus* OwnerOfSlot(const std::vector<ShardStatus>& shards, uint32_t slot) {
-  const ShardStatus* owner = nullptr;
-  for (const ShardStatus& shard : shards) {
-    if (slot < shard.first_slot || slot > shard.last_slot) continue;
-    if (shard.shard_version > (owner == nullptr ? 0 : owner->shard_version)) owner = &shard;
-  }
-  return owner;
-}
-
 std::string ClientAddressOf(const std::vector<ClusterNode>& members, uint64_t node) {
   const auto member = std::ranges::find(members, node, &ClusterNode::node_id);
   return member == members.end() ? "" : member->client_address;
@@ -64,6 +53,17 @@ ordered_json LocationJson(const std::string& key, uint64_t slot, const ShardStat
 }
 
 }  // namespace
+
+// A replica that has not applied a split yet still claims the slots of both halves. The claim with
+// the highest version is the current one.
+const ShardStatus* OwnerOfSlot(const std::vector<ShardStatus>& shards, uint32_t slot) {
+  const ShardStatus* owner = nullptr;
+  for (const ShardStatus& shard : shards) {
+    if (slot < shard.first_slot || slot > shard.last_slot) continue;
+    if (shard.shard_version > (owner == nullptr ? 0 : owner->shard_version)) owner = &shard;
+  }
+  return owner;
+}
 
 ExitCode RunLocate(Context& context, const LocateArguments& arguments) {
   if (std::ranges::any_of(arguments.keys, [](const std::string& key) { return key.empty(); })) {

@@ -1,5 +1,5 @@
-// shard list, split, scrub, transfer, add-replica, remove-replica, move: the shards of a cluster,
-// and what an operator does to them.
+// shard list, hot-keys, split, scrub, transfer, add-replica, remove-replica, move: the shards of a
+// cluster, and what an operator does to them.
 #ifndef FLOTILLA_CLI_COMMANDS_SHARD_COMMAND_H_
 #define FLOTILLA_CLI_COMMANDS_SHARD_COMMAND_H_
 
@@ -14,6 +14,13 @@ namespace flotilla::cli {
 struct ShardListArguments {};
 // Exit code 4 when no node answers.
 ExitCode RunShardList(Context& context, const ShardListArguments& arguments);
+
+struct ShardHotKeysArguments {
+  uint64_t shard = 0;  // 0: all shards
+  uint32_t limit = 10;
+};
+// If a node does not answer, this prints what the others have counted, with exit code 4.
+ExitCode RunShardHotKeys(Context& context, const ShardHotKeysArguments& arguments);
 
 struct ShardSplitArguments {
   uint64_t shard = 0;

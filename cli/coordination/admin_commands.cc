@@ -1,15 +1,17 @@
 #include "cli/coordination/admin_commands.h"
 
-#include <chrono>
+#include <algorithm>
 #include <cstdint>
+#include <iterator>
 #include <map>
+#include <optional>
 #include <utility>
 #include <vector>
 
 #include "absl/strings/escaping.h"
+#include "base/decimal.h"
 #include "cli/io/entry_fields.h"
-#include "client/shell/grpc_connection.h"
-#include "client/shell/node_contact.h"
+#include "cli/io/node_calls.h"
 #include "flotilla/v1/coordination_admin.grpc.pb.h"
 
 namespace flotilla::cli {
@@ -18,88 +20,43 @@ namespace {
 
 using AdminStub = v1::CoordinationAdminService::Stub;
 
-// The connections to all nodes of the cluster.
-class AdminCalls {
- public:
-  static StatusOr<AdminCalls> Connect(Context& context) {
-    const StatusOr<ClusterStatus> cluster = context.DescribeCluster();
-    if (!cluster.ok()) return cluster.status();
-    StatusOr<client::Login> login =
-        client::Login::Of(context.options.endpoints, context.LoginCredentials());
-    if (!login.ok()) return login.status();
-    AdminCalls calls;
-    calls.options_ = {.login = *std::move(login),
-                      .timeout = context.TimeoutOr(std::chrono::seconds(15))};
-    std::vector<client::NodeAddress> addresses;
-    for (const NodeStatus& node : cluster->nodes) {
-      if (node.status.ok()) addresses.push_back({node.endpoint, node.node_id});
-    }
-    calls.nodes_ = client::ContactNodes(addresses, calls.options_);
-    calls.nodes_.resize(addresses.size());
-    for (const NodeStatus& node : cluster->nodes) {
-      if (!node.status.ok()) calls.nodes_.push_back({.node = node});
-    }
-    return calls;
-  }
+// Passes pages to `take` while it returns true. After an error, `request` names the failed page.
+Status ReadPagesFrom(const NodeCalls& calls, const client::NodeContact& node, auto method,
+                     auto& request, const auto& take) {
+  do {
+    const auto page = calls.Call(node, method, request);
+    if (!page.ok()) return page.status();
+    if (!take(*page)) break;
+    request.set_page_token(page->next_page_token());
+  } while (!request.page_token().empty());
+  return {};
+}
 
-  const std::vector<client::NodeContact>& nodes() const { return nodes_; }
+Status ReadPagesFromAny(const NodeCalls& calls, auto method, auto request, const auto& take) {
+  return calls.TryEach([&](const client::NodeContact& node) {
+    return ReadPagesFrom(calls, node, method, request, take);
+  });
+}
 
-  // Passes each page to `take`. After an error, `request` names the page that has failed.
-  template <typename Request, typename Response>
-  Status ReadFrom(const client::NodeContact& node,
-                  grpc::Status (AdminStub::*method)(grpc::ClientContext*, const Request&,
-                                                    Response*),
-                  Request& request, const auto& take) const {
-    if (!node.node.status.ok()) return node.node.status;
-    AdminStub stub(node.channel);
-    do {
-      grpc::ClientContext call;
-      options_.login.Sign(call);
-      node.Address(call);
-      call.set_deadline(gpr_time_add(gpr_now(GPR_CLOCK_MONOTONIC),
-                                     gpr_time_from_millis(options_.timeout.count(), GPR_TIMESPAN)));
-      Response response;
-      const grpc::Status status = (stub.*method)(&call, request, &response);
-      if (!status.ok()) return client::StatusOfCall(status, node.target);
-      take(response);
-      request.set_page_token(response.next_page_token());
-    } while (!request.page_token().empty());
-    return {};
-  }
-
-  // Goes on at the next node if one fails.
-  Status ReadFromAny(auto method, auto request, const auto& take) const {
-    Status first_error;
-    for (const client::NodeContact& node : nodes_) {
-      Status status = ReadFrom(node, method, request, take);
-      if (ExitCodeOf(status) != kExitUnavailable) return status;
-      if (first_error.ok()) first_error = std::move(status);
-    }
-    return first_error;
-  }
-
- private:
-  client::ContactOptions options_;
-  std::vector<client::NodeContact> nodes_;  // those that have answered come first
-};
-
-Status ForEachLease(const AdminCalls& calls, const std::string& owner, const auto& take) {
+Status ForEachLease(const NodeCalls& calls, const std::string& owner, const auto& take) {
   v1::ListLeasesRequest request;
   request.set_user(owner);
-  return calls.ReadFromAny(&AdminStub::ListLeases, request, [&take](const auto& page) {
-    for (const v1::ListedLease& lease : page.leases()) take(lease);
+  return ReadPagesFromAny(calls, &AdminStub::ListLeases, request, [&take](const auto& page) {
+    return std::all_of(page.leases().begin(), page.leases().end(), take);
   });
 }
 
 StatusOr<v1::RevokeLeasesResponse> RevokeAllPages(Context& context,
                                                   const v1::RevokeLeasesRequest& request) {
-  const StatusOr<AdminCalls> calls = AdminCalls::Connect(context);
+  const StatusOr<NodeCalls> calls = NodeCalls::Connect(context);
   if (!calls.ok()) return calls.status();
   v1::RevokeLeasesResponse sum;
-  Status status = calls->ReadFromAny(&AdminStub::RevokeLeases, request, [&sum](const auto& page) {
-    sum.set_revoked(sum.revoked() + page.revoked());
-    sum.set_deleted_keys(sum.deleted_keys() + page.deleted_keys());
-  });
+  Status status =
+      ReadPagesFromAny(*calls, &AdminStub::RevokeLeases, request, [&sum](const auto& page) {
+        sum.set_revoked(sum.revoked() + page.revoked());
+        sum.set_deleted_keys(sum.deleted_keys() + page.deleted_keys());
+        return true;
+      });
   if (!status.ok()) return status;
   return sum;
 }
@@ -116,12 +73,23 @@ Row RowOfLock(const std::string& key, const char* state, const auto& claim,
           {"lease", absl::BytesToHexString(claim.lease_id())}};
 }
 
+// The first rows by key, each holder before its waiters. One beyond the limit shows the cut.
+struct LockRows {
+  void Add(const std::string& key, Row row) {
+    by_key.emplace(key, std::move(row));
+    if (by_key.size() - 1 > limit) by_key.erase(std::prev(by_key.end()));
+  }
+
+  uint64_t limit = 0;
+  std::multimap<std::string, Row> by_key{};
+};
+
 void AddWaiters(Context& context, const v1::LockQueue& queue, const std::string& owner,
-                std::multimap<std::string, Row>& rows) {
+                LockRows& rows) {
   for (const v1::LockQueue::Waiter& waiter : queue.waiters()) {
     if (!owner.empty() && waiter.user() != owner) continue;
-    rows.emplace(queue.key(), RowOfLock(queue.key(), "waiting", waiter, waiter.value(), nullptr,
-                                        waiter.waited_ms()));
+    rows.Add(queue.key(), RowOfLock(queue.key(), "waiting", waiter, waiter.value(), nullptr,
+                                    waiter.waited_ms()));
   }
   if (const uint64_t more = queue.length() - queue.waiters_size(); more > 0) {
     context.environment().err << "warning: " << Quoted(queue.key()) << " has " << more
@@ -129,32 +97,92 @@ void AddWaiters(Context& context, const v1::LockQueue& queue, const std::string&
   }
 }
 
-ExitCode EndListing(Context& context, const Status& status, bool is_empty,
-                    const std::string& items) {
-  if (!status.ok()) return context.Report(context.command, status);
-  if (is_empty) context.Confirm("There are no " + items);
-  return kExitOk;
+// A script would overlook the warning, so its list is cut only if it asks for that.
+uint64_t RowLimitOf(const Context& context, const OwnerArguments& arguments) {
+  constexpr uint64_t kRowsOnTerminal = 1000;
+  if (arguments.limit != 0) return arguments.limit;
+  return context.WantsSentences() ? kRowsOnTerminal : UINT64_MAX;
+}
+
+// Prints rows up to a limit, and then says what the listing lacks.
+class BoundedListing {
+ public:
+  BoundedListing(Context& context, uint64_t limit) : context_(context), limit_(limit) {
+    const Environment& environment = context.environment();
+    printer_.emplace(environment.out, context.options.output, environment.out_is_terminal);
+  }
+
+  // Returns false if the row is beyond the limit.
+  bool Print(const Row& row) {
+    if (++rows_ > limit_) return false;
+    printer_->Print(row);
+    return true;
+  }
+  // Keeps a failure for the end.
+  void Note(std::string what, Status status) {
+    if (!status.ok()) failures_.emplace_back(std::move(what), std::move(status));
+  }
+  ExitCode End(const std::string& items) {
+    printer_.reset();  // prints the table
+    if (rows_ > limit_) {
+      context_.environment().err << "warning: the list is cut after " << CountOf(limit_, "row")
+                                 << "; raise --limit, or choose an --owner\n";
+    }
+    ExitCode code = kExitOk;
+    for (const auto& [what, status] : failures_) code = context_.Report(what, status);
+    if (rows_ == 0 && failures_.empty()) context_.Confirm("There are no " + items);
+    return code;
+  }
+
+ private:
+  Context& context_;
+  const uint64_t limit_;
+  std::optional<Printer> printer_;
+  uint64_t rows_ = 0;
+  std::vector<std::pair<std::string, Status>> failures_;
+};
+
+std::string DescribeWatchedKeys(const std::string& from, const std::string& to) {
+  if (to.empty()) return from.empty() ? "all keys" : "from " + from;
+  if (from.empty()) return "before " + to;
+  if (to == from + '\0') return "key " + from;
+  std::string prefix_end = from;
+  ++prefix_end.back();
+  return to == prefix_end ? "prefix " + from : "from " + from + " to " + to;
+}
+
+Row RowOfWatch(const Context& context, uint64_t node_id, const v1::ListedWatch& watch) {
+  Row row = {{"node", node_id},
+             {"user", watch.user()},
+             {"client", watch.client_address()},
+             {"age_ms", watch.age_ms()}};
+  if (context.WantsSentences()) {
+    row.push_back({"watches", DescribeWatchedKeys(watch.start_key(), watch.end_key())});
+  } else {
+    row.push_back({"from", watch.start_key(), Field::Use::kValue});
+    row.push_back({"to", watch.end_key()});
+  }
+  return row;
 }
 
 }  // namespace
 
 ExitCode RunLeaseList(Context& context, const OwnerArguments& arguments) {
-  const StatusOr<AdminCalls> calls = AdminCalls::Connect(context);
+  const StatusOr<NodeCalls> calls = NodeCalls::Connect(context);
   if (!calls.ok()) return context.Report(context.command, calls.status());
-  Printer printer = context.MakePrinter();
-  bool is_empty = true;
+  BoundedListing listing(context, RowLimitOf(context, arguments));
   const Status status = ForEachLease(*calls, arguments.owner, [&](const v1::ListedLease& lease) {
-    is_empty = false;
     Field first_key{"first_key", nullptr};
     if (!lease.keys().empty()) first_key.value = lease.keys(0).key();
-    printer.Print({{"lease", absl::BytesToHexString(lease.lease_id()), Field::Use::kValue},
-                   {"user", lease.user()},
-                   {"ttl_ms", lease.ttl_ms()},
-                   {"remaining_ms", lease.remaining_ms()},
-                   {"keys", int64_t{lease.keys_size()}},
-                   first_key});
+    return listing.Print({{"lease", absl::BytesToHexString(lease.lease_id()), Field::Use::kValue},
+                          {"user", lease.user()},
+                          {"ttl_ms", lease.ttl_ms()},
+                          {"remaining_ms", lease.remaining_ms()},
+                          {"keys", int64_t{lease.keys_size()}},
+                          first_key});
   });
-  return EndListing(context, status, is_empty, "leases");
+  listing.Note(context.command, status);
+  return listing.End("leases");
 }
 
 ExitCode RunLeaseRevokeAll(Context& context, const OwnerArguments& arguments) {
@@ -179,50 +207,48 @@ StatusOr<RevokeResult> RevokeAsAdministrator(Context& context, const std::string
 }
 
 ExitCode RunLocks(Context& context, const OwnerArguments& arguments) {
-  const StatusOr<AdminCalls> calls = AdminCalls::Connect(context);
+  const StatusOr<NodeCalls> calls = NodeCalls::Connect(context);
   if (!calls.ok()) return context.Report(context.command, calls.status());
-  std::multimap<std::string, Row> rows;  // by key, each holder before its waiters
+  LockRows rows{RowLimitOf(context, arguments)};
   Status status = ForEachLease(*calls, arguments.owner, [&rows](const v1::ListedLease& lease) {
     for (const v1::ListedLease::Key& key : lease.keys()) {
       if (key.fencing_token() == 0) continue;
-      rows.emplace(key.key(),
-                   RowOfLock(key.key(), "held", lease, key.value(), key.fencing_token(), nullptr));
+      rows.Add(key.key(),
+               RowOfLock(key.key(), "held", lease, key.value(), key.fencing_token(), nullptr));
     }
+    return true;
   });
   const auto add_waiters = [&](const v1::ListLockQueuesResponse& page) {
     for (const auto& queue : page.queues()) AddWaiters(context, queue, arguments.owner, rows);
+    return true;
   };
-  Status of_queues =
-      calls->ReadFromAny(&AdminStub::ListLockQueues, v1::ListLockQueuesRequest(), add_waiters);
+  Status of_queues = ReadPagesFromAny(*calls, &AdminStub::ListLockQueues,
+                                      v1::ListLockQueuesRequest(), add_waiters);
   if (status.ok()) status = std::move(of_queues);
-  Printer printer = context.MakePrinter();
-  for (const auto& [key, row] : rows) printer.Print(row);
-  return EndListing(context, status, rows.empty(), "locks");
+  BoundedListing listing(context, RowLimitOf(context, arguments));
+  for (const auto& [key, row] : rows.by_key) listing.Print(row);
+  listing.Note(context.command, status);
+  return listing.End("locks");
 }
 
 ExitCode RunWatches(Context& context, const OwnerArguments& arguments) {
-  const StatusOr<AdminCalls> calls = AdminCalls::Connect(context);
+  const StatusOr<NodeCalls> calls = NodeCalls::Connect(context);
   if (!calls.ok()) return context.Report(context.command, calls.status());
-  Printer printer = context.MakePrinter();
-  bool is_empty = true;
-  Status first_error;
+  BoundedListing listing(context, RowLimitOf(context, arguments));
   for (const client::NodeContact& node : calls->nodes()) {
+    const uint64_t id = node.node.node_id;
+    const auto print = [&](const v1::ListWatchesResponse& page) {
+      return std::all_of(page.watches().begin(), page.watches().end(), [&](const auto& watch) {
+        const bool is_wanted = arguments.owner.empty() || watch.user() == arguments.owner;
+        return !is_wanted || listing.Print(RowOfWatch(context, id, watch));
+      });
+    };
     v1::ListWatchesRequest request;
-    Status status = calls->ReadFrom(node, &AdminStub::ListWatches, request, [&](const auto& page) {
-      for (const v1::ListedWatch& watch : page.watches()) {
-        if (!arguments.owner.empty() && watch.user() != arguments.owner) continue;
-        is_empty = false;
-        printer.Print({{"node", node.node.node_id},
-                       {"user", watch.user()},
-                       {"client", watch.client_address()},
-                       {"age_ms", watch.age_ms()},
-                       {"from", watch.start_key(), Field::Use::kValue},
-                       {"to", watch.end_key()}});
-      }
-    });
-    if (first_error.ok()) first_error = std::move(status);
+    const Status status = ReadPagesFrom(*calls, node, &AdminStub::ListWatches, request, print);
+    listing.Note("watches of node " + (id == 0 ? node.node.endpoint : std::to_string(id)), status);
+    if (ExitCodeOf(status) == kExitDenied) break;
   }
-  return EndListing(context, first_error, is_empty, "watches");
+  return listing.End("watches");
 }
 
 }  // namespace flotilla::cli

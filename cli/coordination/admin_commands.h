@@ -2,6 +2,7 @@
 #ifndef FLOTILLA_CLI_COORDINATION_ADMIN_COMMANDS_H_
 #define FLOTILLA_CLI_COORDINATION_ADMIN_COMMANDS_H_
 
+#include <cstdint>
 #include <string>
 
 #include "cli/io/context.h"
@@ -9,12 +10,13 @@
 namespace flotilla::cli {
 
 struct OwnerArguments {
-  std::string owner;  // empty: all users
+  std::string owner;   // empty: all users
+  uint64_t limit = 0;  // of the rows in a listing; 0: the default
 };
 ExitCode RunLeaseList(Context& context, const OwnerArguments& arguments);
 ExitCode RunLeaseRevokeAll(Context& context, const OwnerArguments& arguments);
 ExitCode RunLocks(Context& context, const OwnerArguments& arguments);
-// If a node fails to answer, this prints the watches of the others and then the error.
+// If nodes fail to answer, this prints the watches of the others and then an error for each.
 ExitCode RunWatches(Context& context, const OwnerArguments& arguments);
 
 StatusOr<RevokeResult> RevokeAsAdministrator(Context& context, const std::string& lease_id);

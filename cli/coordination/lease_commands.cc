@@ -7,6 +7,7 @@
 #include "absl/strings/escaping.h"
 #include "absl/time/time.h"
 #include "cli/coordination/admin_commands.h"
+#include "cli/io/duration_text.h"
 #include "cli/io/entry_fields.h"
 #include "cli/io/input.h"
 
@@ -23,6 +24,18 @@ void PrintRenewal(Context& context, std::chrono::milliseconds ttl, const char* o
                       "Renewed for " + LeaseTimeText(ttl) + outlook);
 }
 
+// etcdctl takes the TTL, in seconds, where this command takes the key.
+void WarnIfKeyLooksLikeTtl(Context& context, const LeaseArguments& arguments) {
+  const bool is_number = std::ranges::all_of(arguments.key, absl::ascii_isdigit);
+  const std::string ttl = arguments.key + (is_number ? "s" : "");
+  if (arguments.has_ttl || !ParseTtl(ttl).has_value()) return;
+  context.environment().err << "warning: " << Quoted(arguments.key)
+                            << " is taken as the lease's key, and its TTL is "
+                            << LeaseTimeText(arguments.ttl)
+                            << "; to set the TTL, use: flotilla lease grant KEY --ttl " << ttl
+                            << "\n";
+}
+
 }  // namespace
 
 std::optional<std::string> ParseLeaseId(std::string_view text) {
@@ -34,6 +47,7 @@ std::optional<std::string> ParseLeaseId(std::string_view text) {
 ExitCode RunLeaseGrant(Context& context, const LeaseArguments& arguments) {
   KvClient* client = context.Connect();
   if (client == nullptr) return kExitUsage;
+  WarnIfKeyLooksLikeTtl(context, arguments);
   const auto grant = client->leases().Grant(arguments.key, {.ttl = arguments.ttl});
   if (!grant.ok()) {
     return context.ReportWrite("lease grant " + Quoted(arguments.key), grant.status());

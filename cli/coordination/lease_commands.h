@@ -19,6 +19,7 @@ struct LeaseArguments {
   std::string key;                                     // grant and put
   std::optional<std::string> value;                    // put; none: all of standard input
   std::chrono::milliseconds ttl = LeaseOptions().ttl;  // grant
+  bool has_ttl = false;                                // grant; --ttl was given
   bool once = false;                                   // keep-alive
   bool keys = false;                                   // ttl
 };

@@ -52,6 +52,24 @@ TEST_F(CliCoordinationTest, ALeaseIsRenewedShownAndRevokedByItsPrintedId) {
   EXPECT_THAT(Run({"lease", "put", id, "{s}a", "v"}).err, HasSubstr("LEASE_NOT_FOUND"));
 }
 
+TEST_F(CliCoordinationTest, AGrantWarnsOfAKeyThatLooksLikeATtl) {
+  for (const char* key : {"60", "60s"}) {
+    const auto granted = Run({"lease", "grant", key, "--json"});
+    EXPECT_EQ(granted.code, 0);
+    EXPECT_THAT(granted.out, HasSubstr(R"("ttl_ms":10000)"));
+    EXPECT_THAT(granted.err, HasSubstr("lease grant KEY --ttl 60s\n"));
+  }
+  EXPECT_EQ(Run({"lease", "grant", "60", "--ttl", "10s"}).err, "");
+  EXPECT_EQ(Run({"lease", "grant", "job60"}).err, "");
+}
+
+TEST_F(CliCoordinationTest, TheKeyListPointsToTheListing) {
+  Run({"put", "list", "v"});
+  EXPECT_THAT(Run({"lock", "list", "--no-wait"}).err, HasSubstr("use: flotilla locks\n"));
+  EXPECT_THAT(Run({"watch", "list", "--initial", "--limit", "1"}).err,
+              HasSubstr("use: flotilla watches\n"));
+}
+
 TEST_F(CliCoordinationTest, AnExportLeavesLeasedKeysOutAndSaysSo) {
   Run({"put", "kept", "v"});
   Run({"lease", "put", Grant("leased"), "leased", "v"});

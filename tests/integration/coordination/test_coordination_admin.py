@@ -23,7 +23,7 @@ AS_ADA = f"FLOTILLA_USER=ada FLOTILLA_PASSWORD={shlex.quote(web.ADA_PASSWORD)} f
 @pytest.fixture(scope="module")
 def nodes(program: pathlib.Path, tmp_path_factory: pytest.TempPathFactory) -> Iterator[list[Node]]:
     cluster = GrpcCluster(program, tmp_path_factory.mktemp("admin"), 3,
-                          ["--shards=3", "--watch.max-count=4", *STABLE_LEADERS])
+                          ["--shards=3", "--watch.max-count=4", "--http.keys", *STABLE_LEADERS])
     try:
         web.add_users(cluster.start().nodes[0])
         yield cluster.nodes
@@ -46,6 +46,10 @@ def listed(shell: Shell, command: str) -> list[dict[str, Any]]:
     return list(map(json.loads, shell.run(f"flotilla {command} --json").stdout.splitlines()))
 
 
+def page_of(node: Node, path: str = "/v1/coordination") -> Any:
+    return web.call(node, "GET", path, headers=web.basic("root", web.ROOT_PASSWORD)).json
+
+
 def test_an_administrator_sees_who_holds_a_lock_and_passes_it_on(
         nodes: list[Node], root: Shell) -> None:
     ada, key = ada_at(nodes[1]), b"shop/{l}"
@@ -58,6 +62,12 @@ def test_an_administrator_sees_who_holds_a_lock_and_passes_it_on(
         key.decode(), "held", "ada", token)
     assert queued["state"] == "waiting" and waiter.hex().endswith(queued["lease"])
     assert f"token {token}, user ada" in root.run("flotilla lock shop/{l} --no-wait", 3).stderr
+    (lock,) = page_of(nodes[2])["locks"]["items"]
+    assert (lock["holder"]["token"], lock["waiters"][0]["lease"]) == (str(token), queued["lease"])
+    assert page_of(nodes[2], "/v1/cluster")["coordination"] == {
+        "leases": 2, "lock_waiters": 1, "watches": 0, "missing_nodes": []}
+    assert listed(root, "locks --limit 1") == [held]
+    assert root.run("flotilla locks --limit 2").stderr == ""
 
     root.run(f"{AS_ADA} lease revoke {held['lease']}", 3)
     assert root.run(f"flotilla lease revoke {held['lease']}").stdout == "2\n"
@@ -78,6 +88,10 @@ def test_all_leases_of_a_user_are_listed_and_revoked_in_pages(
     other = ada_at(nodes[0]).grant(b"shop/k")
     root.run("flotilla user remove eve")
     assert sorted(row["lease"] for row in listed(root, "lease list --owner eve")) == ids
+    cut = root.run("flotilla lease list --limit 7")
+    assert len(cut.stdout.splitlines()) == 7 and "cut after 7 rows" in cut.stderr
+    shown = page_of(nodes[1])["leases"]
+    assert (len(shown["items"]), shown["has_more"], shown["failures"]) == (200, True, [])
     assert listed(root, "lease revoke-all eve") == [{"revoked": len(keys), "deleted": 0}]
     assert ada_at(nodes[0]).revoke(other).found
 
@@ -89,6 +103,10 @@ def test_the_watches_of_one_user_leave_room_and_all_are_listed(
     feeds += [Caller(node, login("root", web.ROOT_PASSWORD)).watch(key=b"k") for node in nodes[1:]]
     assert [(row["node"], row["user"], row["from"]) for row in listed(root, "watches")] == [
         *[(2, "ada", "shop/")] * 4, (2, "root", "k"), (3, "root", "k")]
+    assert [row["node"] for row in page_of(nodes[0])["watches"]["items"]] == [2] * 5 + [3]
+    assert "cut after 5 rows" in root.run("flotilla watches --limit 5").stderr
+    on_terminal = root.run("script -qec 'flotilla watches' /dev/null").stdout
+    assert "prefix shop/" in on_terminal and "key k" in on_terminal
     for feed in feeds:
         feed.cancel()
 
@@ -96,6 +114,8 @@ def test_the_watches_of_one_user_leave_room_and_all_are_listed(
 def test_other_users_may_neither_list_nor_revoke(root: Shell) -> None:
     for command in ("lease list", "lease revoke-all root", "locks", "watches"):
         assert "may not administer" in root.run(f"{AS_ADA} {command}", 5).stderr
+    for headers, status in ((None, 401), (web.basic("ada", web.ADA_PASSWORD), 403)):
+        assert web.call(root.node, "GET", "/v1/coordination", headers=headers).status == status
 
 
 def test_a_lock_on_an_ordinary_key_fails_without_waiting(root: Shell) -> None:
@@ -124,7 +144,7 @@ def test_waiting_for_a_lock_is_no_latency(nodes: list[Node]) -> None:
 def test_an_unavailable_shard_does_not_hide_the_leases_of_later_ones(
         make_cluster: Callable[..., GrpcCluster], program: pathlib.Path,
         tmp_path: pathlib.Path) -> None:
-    cluster = make_cluster(3, ["--shards=2", *NO_BALANCER]).start()
+    cluster = make_cluster(3, ["--shards=2", "--http.keys", *NO_BALANCER]).start()
     shell = Shell(program, cluster.nodes[0], tmp_path)
     shell.run("flotilla cluster status --wait 60s && flotilla shard transfer 2 1")
     shell.run("flotilla shard remove-replica 1 1")
@@ -132,3 +152,7 @@ def test_an_unavailable_shard_does_not_hide_the_leases_of_later_ones(
     cluster.nodes[2].kill()
     (line,) = shell.run("flotilla lease list --json --timeout 3s", code=4).stdout.splitlines()
     assert lease.endswith(json.loads(line)["lease"])
+    assert "watches of node 3" in shell.run("flotilla watches", code=4).stderr
+    page = web.call(cluster.nodes[0], "GET", "/v1/coordination").json
+    assert len(page["leases"]["items"]) == 1 and page["leases"]["failures"]
+    assert page["watches"]["failures"][0].startswith("node 3 did not answer")

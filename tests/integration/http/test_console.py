@@ -9,6 +9,7 @@ import itertools
 import os
 import pathlib
 import signal
+import subprocess
 import threading
 from collections.abc import Callable, Iterator
 
@@ -16,16 +17,16 @@ import pytest
 from selenium.webdriver.common.keys import Keys
 
 from browser import FAINT_TEXTS, FOREIGN_NAME, Browser
-from chaos.clusters.grpc_cluster import NO_BALANCER, ONE_SHARD, GrpcCluster, retry
+from chaos.clusters.grpc_cluster import NO_BALANCER, ONE_SHARD, GrpcCluster
 from chaos.clusters.node import Node
 from chaos.clusters.processes import wait_until
-from chaos.clusters.python_api import api
+from elections import connect
 from web import ADA_PASSWORD, add_users, basic, call, healthy_view, path_of, tool
 
 MakeCluster = Callable[..., GrpcCluster]
 MARKUP = b"<img src=x onerror=window.ran=1><script>window.ran=1</script>"
 VIEWS = {"overview": "#nodes li", "shards": "#shards tbody tr", "keys": "#key-list li",
-         "slow": "#slow .stages"}
+         "hot": "#hot-keys li", "coordination": "#locks li", "slow": "#slow .stages"}
 
 
 @pytest.fixture(scope="module")
@@ -186,6 +187,47 @@ def test_keys_come_in_pages(browser: Browser, node: Node) -> None:
     assert browser.has_focus("#key-list li:nth-child(51) button")
 
 
+def assert_fits_a_phone_and_ran_nothing(browser: Browser) -> None:
+    browser.emulate(320, 700, "dark")
+    assert browser.run("return document.documentElement.scrollWidth") <= 320
+    assert browser.run(FAINT_TEXTS) == []
+    assert browser.run("return window.ran") is None
+
+
+def test_a_shard_links_to_its_hot_keys(browser: Browser, node: Node) -> None:
+    def read_and_look() -> list[str]:
+        for key in (b"{a}\xff" + MARKUP * 60, b"{b}other"):
+            call(node, "GET", path_of(key))
+        return [key for key in browser.texts("#hot-keys .key") if key.startswith(("{a}", "{b}"))]
+
+    browser.open(f"http://{node.http}/#shards")
+    browser.wait_for("#shards a")
+    browser.activate("[href='#hot/4']")
+    (shown,) = wait_until(read_and_look, "the shard's key is shown")
+    assert shown.startswith("{a}\\xff" + MARKUP.decode()) and shown.endswith("…")
+    assert_fits_a_phone_and_ran_nothing(browser)
+    browser.tab_to("#hot-shard")
+    browser.press(Keys.HOME)
+    wait_until(lambda: len(read_and_look()) == 2, "the keys of all shards are shown")
+
+
+def test_holders_waiters_and_watches_are_shown(browser: Browser, node: Node) -> None:
+    name = MARKUP.decode()
+    browser.open(f"http://{node.http}/#coordination")
+    with contextlib.ExitStack() as stack:
+        for words in (*[("elect", name, "<b>me</b>")] * 7, ("watch", "--prefix", name)):
+            command = [str(node.program.with_name("flotilla")), "--endpoints", node.client, *words]
+            stack.callback(stack.enter_context(subprocess.Popen(command)).terminate)
+        browser.wait_for("#locks", "and 1 more waiter")
+        assert browser.texts("#locks .chip") == ["holds"] + ["waits"] * 5
+        assert browser.texts("#locks .key") == [name] + ["<b>me</b>"] * 6
+        browser.wait_for("#leases", name)
+        browser.wait_for("#watches", f"Prefix {name}")
+        wait_until(lambda: browser.texts("#coordination-totals strong") == ["7", "6", "1"],
+                   "all are counted")
+        assert_fits_a_phone_and_ran_nothing(browser)
+
+
 @contextlib.contextmanager
 def foreign_site() -> Iterator[str]:
     class EmptyPage(http.server.BaseHTTPRequestHandler):
@@ -233,6 +275,8 @@ def test_a_user_signs_in_and_sees_only_her_keys(
     browser.tab_to("[name=prefix]")
     browser.press("shop/", Keys.ENTER)
     browser.wait_for("#key-list li", "shop/a")
+    browser.activate("nav [href='#coordination']")
+    browser.wait_for("#coordination-note", "Only administrators")
 
     browser.driver.refresh()
     browser.wait_for("#source", "ada")
@@ -315,11 +359,12 @@ def some_load(node: Node) -> Iterator[None]:
     stop = threading.Event()
 
     def work() -> None:
-        for i in itertools.takewhile(lambda _: not stop.is_set(), range(200_000)):
-            key = b"user/%d" % (i % 5000)
-            retry(lambda: node.kv.Put(api.kv.PutRequest(key=key, value=os.urandom(900)), timeout=5))
-            for _ in range(3):
-                retry(lambda: node.kv.Get(api.kv.GetRequest(key=key), timeout=5))
+        with connect(node) as client:
+            for i in itertools.takewhile(lambda _: not stop.is_set(), range(200_000)):
+                key = b"user/%d" % (i % 5000)
+                client.put(key, os.urandom(900))
+                for _ in range(3):
+                    client.get(key)
 
     worker = threading.Thread(target=work)
     worker.start()
