@@ -68,8 +68,10 @@ absl::StatusOr<Checkpoint> Follower::Begin() {
 absl::Status Follower::Lock() {
   lock_.reset();
   saved_at_.reset();
-  auto lock = target_.Lock(
-      keys_.lock, {.ttl = kCopyLockTtl, .wait = kCopyLockTtl * 3 / 2, .value = options_.source});
+  // Other copiers need to know the exclusions before the first state is saved.
+  const std::string value = EncodeState({.source = options_.source, .excluded = options_.excluded});
+  auto lock =
+      target_.Lock(keys_.lock, {.ttl = kCopyLockTtl, .wait = kCopyLockTtl * 3 / 2, .value = value});
   // After an outage, the holder may be this copier's own former lease.
   if (lock.status().reason() == reason::kLockHeld && !is_established_) {
     return RefuseTarget("another copier is writing these keys", "see flotilla copy --status");

@@ -66,6 +66,8 @@ absl::StatusOr<std::vector<KeyResult>> KeySync::Start(Keys keys, Millis toleranc
   std::vector<KeyResult> results;
   for (const std::string& key : keys) {
     FLOTILLA_ASSIGN_OR_RETURN(Item wanted, source.Next());
+    // Stopping discards the rest of the page, which a slow link would then send again and again.
+    const bool may_stop = source.is_between_pages() || wanted.kind == Item::Kind::kLargeHash;
     KeyResult& result = results.emplace_back();
     if (IsValidKey(key)) {
       FLOTILLA_ASSIGN_OR_RETURN(const Item found, target.Next());
@@ -73,7 +75,7 @@ absl::StatusOr<std::vector<KeyResult>> KeySync::Start(Keys keys, Millis toleranc
     } else if (wanted.kind != Item::Kind::kAbsent) {
       result.skipped = key.empty() ? "empty key" : "key too long";
     }
-    if (sides_.clock.Now() > end) break;
+    if (may_stop && sides_.clock.Now() > end) break;
   }
   return results;
 }

@@ -9,7 +9,7 @@
 
 namespace flotilla::cli::copy {
 
-// By prefix. A copier that has its lock but no state yet appears with an empty state.
+// By prefix. A copier that has its lock but no state yet appears with `update` 0.
 absl::StatusOr<std::map<std::string, CopyState>> ListCopies(KvClient& target);
 
 // Fails if another unfinished copy has some of these keys. Call it under the copy's lock: of two

@@ -93,6 +93,7 @@ class ItemReader {
   ItemReader(Store& store, Keys keys) : store_(store), unread_(keys) {}
   // Call it at most once for each key.
   absl::StatusOr<Item> Next();
+  bool is_between_pages() const { return next_ == page_.size(); }
 
  private:
   Store& store_;

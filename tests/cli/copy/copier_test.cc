@@ -135,6 +135,17 @@ TEST_F(CopierTest, TheLongestTtlStaysEqualToItsCopy) {
   EXPECT_EQ(ExpiryAfter(clock, TimeUntil(clock, original).count() - 60'000), original);
 }
 
+TEST_F(CopierTest, UsesAllOfAPageThatWasSlowToRead) {
+  for (const char* key : {"a", "b", "c"}) source.SetValue(key, "v");
+  source.before_call = [this] {
+    clock.Advance(std::chrono::seconds(3));
+    return absl::OkStatus();
+  };
+  Copier copier = Start({}, {.allowed = {.create = true}});
+  ASSERT_EQ(copier.Step(), absl::OkStatus());
+  EXPECT_EQ(copier.totals().written, 2U);
+}
+
 TEST_F(CopierTest, CountsMoreSkippedKeysThanItRemembers) {
   for (int i = 0; i < 700; ++i) source.SetValue(std::string(5000, 'k') + std::to_string(i), "v");
   Checkpoint saved;

@@ -18,6 +18,7 @@ class TickingClock final : public Clock {
  public:
   MonoTime Now() const override { return MonoTime(elapsed_ += Millis(20)); }
   WallTime WallNow() const override { return WallTime(elapsed_); }
+  void Advance(Duration time) { elapsed_ += time; }
 
  private:
   mutable Duration elapsed_{0};

@@ -43,6 +43,13 @@ TEST_F(FollowerTest, RefusesOverlappingPrefixes) {
   EXPECT_TRUE(Make("apps/").Begin().ok());
 }
 
+TEST_F(FollowerTest, KnowsTheExclusionsOfACopierThatHasNoStateYet) {
+  Follower wide(cluster_, clock, {.prefix = "shop/", .excluded = {"shop/config/"}});
+  ASSERT_TRUE(wide.Begin().ok());
+  EXPECT_EQ(Make("shop/config/").Begin().status(), absl::OkStatus());
+  EXPECT_FALSE(Make("shop/users/").Begin().ok());
+}
+
 TEST_F(FollowerTest, WritesOnlyWhileItHasTheLock) {
   TargetWriter writer(cluster_, clock,
                       {.overwrite = true, .time_left = [&] { return follower_.time_left(); }});
