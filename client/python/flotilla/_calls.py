@@ -184,8 +184,10 @@ class _Call:
         connection, patience = await self._retries.connect(), self._retries.patience
         if self._key is not None and self._write is None:
             self._write = await self._core.sessions.begin_write(connection, self._key, patience)
-        header: Fields = {"timeout_ms": milliseconds(min(patience, self._deadline - now())),
-                          "traceparent": self._core.traceparent and self._core.traceparent()}
+        header: Fields = {"timeout_ms": milliseconds(min(patience, self._deadline - now()))}
+        # Renewals would extend the trace of a lease's grant for as long as the lease is held.
+        if self._core.traceparent and self._name != "renew_lease":
+            header["traceparent"] = self._core.traceparent()
         before, self._outcome = self._outcome, Outcome.UNKNOWN
         if self._write:
             header |= self._write.header() | {"first_try": before is Outcome.NOT_APPLIED}

@@ -322,7 +322,10 @@ def test_a_call_carries_the_trace_of_its_caller(proxy: Proxy) -> None:
         traced.get("k")
         trace.set(f"00-{'1' * 32}-{'2' * 16}-01")
         traced.get("k")
+        with traced.lease("traced", ttl=6):
+            wait_until(lambda: proxy.headers("renew_lease"), "the lease is renewed")
     assert {header.traceparent for header in proxy.headers("get")} == {"", trace.get()}
+    assert not any(header.traceparent for header in proxy.headers("renew_lease"))
 
 
 def test_a_client_moves_to_its_zone(make_cluster: Callable[..., GrpcCluster]) -> None:
