@@ -178,3 +178,19 @@ def test_the_manual(make_cluster: MakeCluster, tmp_path: pathlib.Path) -> None:
                    URL=(tmp_path / "source").as_uri(), FLOTILLA_TIMEOUT="30s",
                    FLOTILLA_ENDPOINTS=make_cluster(1).start().nodes[0].client, **git)
     assert output.splitlines() == re.findall(r"Println\(.*\) // (.*)", calls)
+
+
+def test_the_example_without_the_library(make_cluster: MakeCluster, tmp_path: pathlib.Path) -> None:
+    """Takes the library's versions of gRPC and Protobuf, which are compiled already."""
+    (example,), commands = blocks("docs/grpc.md", "go"), blocks("docs/grpc.md", "sh")[-1]
+    folder = tmp_path / "hello"
+    folder.mkdir()
+    (folder / "main.go").write_text(example)
+    for name in ("go.mod", "go.sum"):
+        shutil.copy(LIBRARY / name, folder)
+    commands = commands.replace("grpc@latest", "grpc@v1.6.2").replace("@latest", "")
+    commands = commands.replace("init hello && go mod tidy", "edit -module hello")
+    output = shell(f"PATH=$GOBIN:$PATH\n{commands.replace('go run', 'go run -race')}", folder,
+                   GOBIN=str(tmp_path / "bin"), FLOTILLA_SOURCE=str(SOURCE),
+                   FLOTILLA_ENDPOINTS=make_cluster(1).start().nodes[0].client)
+    assert output == "hello\n"
