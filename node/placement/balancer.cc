@@ -117,7 +117,7 @@ void Balancer::Tick(const ClusterReports& reports, uint32_t replicas) {
   }
   Record(reports.wall_now);
   SendOrders(reports, shards, replicas);
-  if (options_.plans) ForgetNodes(reports, shards);
+  ForgetNodes(reports, shards);
   const Duration rest = std::min(kRestPerShard * static_cast<int64_t>(shards.size()), kLongestRest);
   if (under_way_.empty() && rest > kLookInterval) next_look_ = reports.now + rest;
 }

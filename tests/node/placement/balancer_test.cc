@@ -317,6 +317,17 @@ TEST(NodeBalancer, ANodeThatVotesInTheMetadataIsNotForgotten) {
   EXPECT_FALSE(KeepersOfMetadata(rig).contains(leaving));
 }
 
+TEST(NodeBalancer, ARemovedNodeIsForgottenWithoutBalancing) {
+  NodeRig rig(12, 4, 3, [](NodeOptions& options) { options.balance = false; });
+  rig.StartAll();
+  ASSERT_TRUE(rig.AwaitLeader(kv::kMetadataShard));
+  ASSERT_TRUE(Registered(rig, 1, 4));
+  ASSERT_TRUE(SetDuty(rig, 4, sharding::NodeDuty::kLeave).ok());
+  rig.Kill(4);
+  EXPECT_TRUE(
+      rig.RunUntil([&] { return rig.node(1)->Status().metadata.nodes.size() == 3; }, seconds(60)));
+}
+
 TEST(NodeBalancer, ALargeShardIsSplit) {
   NodeRig rig(5, 3, 3, [](NodeOptions& options) {
     Balanced(1)(options);
