@@ -118,8 +118,9 @@ class LiveRestorer {
     std::optional<std::chrono::milliseconds> ttl = RemainingTtl(row);
     if (!ttl.has_value()) return Pending<KeyOutcome>();
     if (options_.dry_run) return writer_.Probe(key);
-    if (!row.is_hash) return writer_.PutString(key, std::string(row.value), *ttl);
-    FLOTILLA_ASSIGN_OR_RETURN(const kv::redis::HashHead head, kv::DecodeHashHead(row.value));
+    if (!row.is_collection()) return writer_.PutString(key, std::string(row.value), *ttl);
+    FLOTILLA_ASSIGN_OR_RETURN(const kv::redis::CollectionHead head,
+                              kv::DecodeCollectionHead(row.value));
     // This read only saves the upload of a large hash that would be skipped. The final write checks
     // again.
     if (head.bytes > kLargeHashBytes) {

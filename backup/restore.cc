@@ -48,8 +48,9 @@ void CountKey(std::string_view key, const kv::DataRow& row, const RestoreOptions
   if (HasExpired(row, options)) return;
   ++progress.keys;
   progress.bytes += key.size() + row.value.size();
-  if (row.is_hash) {
-    progress.bytes += kv::DecodeHashHead(row.value).value_or(kv::redis::HashHead()).bytes;
+  if (row.is_collection()) {
+    progress.bytes +=
+        kv::DecodeCollectionHead(row.value).value_or(kv::redis::CollectionHead()).bytes;
   }
   options.on_progress(progress);
 }
@@ -141,10 +142,10 @@ class Restorer {
         options_.prefix, [&](std::string_view key, const kv::DataRow& row) -> absl::Status {
           // A repeated restore must give each hash the same id, also once the backup has gained the
           // entry that removes this one.
-          if (row.is_hash && HasExpired(row, options_)) return absl::OkStatus();
+          if (row.is_collection() && HasExpired(row, options_)) return absl::OkStatus();
           kv::RestorePage::Key restored{std::string(key),    std::string(row.value), row.version,
-                                        row.created_version, row.expiry.unix_ms,     row.is_hash};
-          if (row.is_hash) FLOTILLA_RETURN_IF_ERROR(SendFields(shard, restored));
+                                        row.created_version, row.expiry.unix_ms,     row.type};
+          if (row.is_collection()) FLOTILLA_RETURN_IF_ERROR(SendFields(shard, restored));
           CountKey(key, row, options_, progress_);
           return sender_.Add(std::move(restored));
         });
@@ -160,10 +161,10 @@ class Restorer {
 
   // Hashes of different old shards may share an id, so each gets a new one.
   absl::Status SendFields(const RebuiltShard& shard, kv::RestorePage::Key& hash) {
-    FLOTILLA_ASSIGN_OR_RETURN(kv::redis::HashHead head, kv::DecodeHashHead(hash.value));
+    FLOTILLA_ASSIGN_OR_RETURN(kv::redis::CollectionHead head, kv::DecodeCollectionHead(hash.value));
     const std::string fields = kv::FieldRowsPrefix(head.id);
     head.id = ++hashes_;
-    hash.value = kv::EncodeHashHead(head);
+    hash.value = kv::EncodeCollectionHead(head);
     return shard.ForEachRow(fields, [&](std::string_view key, std::string_view row) {
       return sender_.Add(kv::RestorePage::Field{
           hash.key, head.id, std::string(kv::DecodeFieldRowKey(key).field), std::string(row)});

@@ -27,10 +27,12 @@ flotilla_library(kv
     metadata/metadata_operations.cc
     metadata/operation_record.cc
     redis/arguments.cc
+    redis/bit_commands.cc
     redis/commands.cc
     redis/hash_commands.cc
     redis/key_commands.cc
     redis/key_copies.cc
+    redis/key_indexes.cc
     redis/reply.cc
     redis/rewritten_bytes.cc
     redis/string_commands.cc
@@ -88,11 +90,13 @@ flotilla_library(kv
     commands/txn_ids.h
     commands/txn_operations.h
     commands/validator.h
+    commands/value_type.h
     metadata/metadata.h
     metadata/operation_record.h
     redis/arguments.h
     redis/commands.h
     redis/key_copies.h
+    redis/key_indexes.h
     redis/lifetimes.h
     redis/reply.h
     redis/rewritten_bytes.h

@@ -7,6 +7,7 @@
 #include <string>
 
 #include "base/coding.h"
+#include "kv/commands/value_type.h"
 
 namespace flotilla::kv {
 
@@ -17,10 +18,11 @@ struct Row {
   // The version of the write that created the row. A Put always counts as creating it, because it
   // does not read the old row. Conditional writes, increments and appends keep it.
   uint64_t created_version = 0;
-  uint64_t expire_unix_ms = 0;  // Expiry::unix_ms; 0: the key does not expire
-  bool is_hash = false;         // the value is then empty
+  uint64_t expire_unix_ms = 0;          // Expiry::unix_ms; 0: the key does not expire
+  ValueType type = ValueType::kString;  // the value of a collection is empty
   bool is_leased = false;
 
+  bool is_collection() const { return type != ValueType::kString; }
   friend bool operator==(const Row&, const Row&) = default;
 };
 

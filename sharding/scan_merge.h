@@ -33,7 +33,7 @@ struct ScanRow {
   uint64_t version = 0;
   uint64_t created_version = 0;
   uint64_t expire_time_ms = 0;
-  bool is_hash = false;
+  uint8_t type = 0;  // the number of a kv::ValueType
   bool is_leased = false;
 
   friend bool operator==(const ScanRow&, const ScanRow&) = default;

@@ -37,7 +37,7 @@ sharding::ScanMerge::ShardPage ToMerge(ShardPage page, const sharding::SlotRange
                            .version = entry.version,
                            .created_version = entry.created_version,
                            .expire_time_ms = entry.expire_time_ms,
-                           .is_hash = entry.is_hash,
+                           .type = entry.is_hash,
                            .is_leased = entry.is_leased});
   }
   merged.count = page.count;
@@ -140,7 +140,7 @@ Result FanOutScan::End() {
   page.entries.reserve(merged.rows.size());
   for (sharding::ScanRow& row : merged.rows) {
     page.entries.push_back({std::move(row.key), std::move(row.value), row.version,
-                            row.created_version, row.expire_time_ms, row.is_hash, row.is_leased});
+                            row.created_version, row.expire_time_ms, row.type != 0, row.is_leased});
   }
   page.count = merged.count;
   page.lag = lag_;

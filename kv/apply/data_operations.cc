@@ -40,11 +40,11 @@ bool Matches(const Condition& condition, const std::optional<DataRow>& row) {
     case Condition::Kind::kVersion:
       return condition.version == (row.has_value() ? row->version : 0);
     case Condition::Kind::kValue:
-      return row.has_value() && !row->is_hash && row->value == condition.value;
+      return row.has_value() && !row->is_collection() && row->value == condition.value;
     case Condition::Kind::kCompareVersion:
       return Relates<uint64_t>(row ? row->version : 0, condition.relation, condition.version);
     case Condition::Kind::kCompareValue:
-      return row.has_value() && !row->is_hash &&
+      return row.has_value() && !row->is_collection() &&
              Relates<std::string_view>(row->value, condition.relation, condition.value);
     case Condition::Kind::kCompareNumber: {
       const std::optional<int64_t> number = row ? ParseDecimal(row->plain_value()) : 0;
@@ -92,7 +92,7 @@ class DataOperations {
   absl::StatusOr<CommandResult> Run(const Append& append) {
     FLOTILLA_ASSIGN_OR_RETURN(const std::optional<DataRow> before, FindAndPay(append.key));
     if (!before.has_value()) return Update(append.key, append.value, before);
-    if (before->is_hash) return Failure(ResultCode::kWrongType);
+    if (before->is_collection()) return Failure(ResultCode::kWrongType);
     if (before->value.size() + append.value.size() > scope_.limits.max_value_bytes) {
       return Failure(ResultCode::kTooLarge);
     }

@@ -97,7 +97,7 @@ absl::StatusOr<CollectedIntents> CollectIntents(std::span<const std::string_view
     if (!intent.row.has_value()) continue;
     FLOTILLA_ASSIGN_OR_RETURN(const DataRow row, DecodeDataRow(*intent.row));
     collected.bytes += row.value.size();
-    if (!row.is_hash) continue;
+    if (!row.is_collection()) continue;
     FLOTILLA_ASSIGN_OR_RETURN(const uint64_t hash, HashIdOf(row));
     owners[hash] = *key;
     intent.fields = ChangedFieldsOf(hash, changed, collected.bytes);

@@ -17,10 +17,10 @@ namespace flotilla::kv {
 
 namespace {
 
-using redis::HashHead;
+using redis::CollectionHead;
 using redis::Item;
 
-std::string KeyOfField(const HashHead& hash, std::string_view name) {
+std::string KeyOfField(const CollectionHead& hash, std::string_view name) {
   return FieldRowKey({hash.id, Crc32c(name), name});
 }
 
@@ -49,8 +49,10 @@ class ShardStore final : public redis::Store {
     const DataRow& row = *found;
     Item item{.version = row.version, .created_version = row.created_version, .lease = row.lease};
     if (row.expiry.is_set()) item.lifetime = LifetimeOf(row.expiry);
-    if (row.is_hash) {
-      item.hash = Checked(DecodeHashHead(row.value));
+    if (row.is_collection()) {
+      std::string_view roots;
+      item.collection = Checked(DecodeCollectionHead(row.value, &roots));
+      item.value = roots;
     } else {
       item.value = row.value;
     }
@@ -59,10 +61,11 @@ class ShardStore final : public redis::Store {
 
   void Write(std::string_view key, const Item& item) override {
     if (IsExhausted()) return;
-    const std::string head = item.hash.has_value() ? EncodeHashHead(*item.hash) : "";
+    const std::string head =
+        item.collection.has_value() ? EncodeCollectionHead(*item.collection, item.value) : "";
     DataRow row{.created_version = item.created_version,
-                .value = item.hash.has_value() ? head : item.value,
-                .is_hash = item.hash.has_value(),
+                .value = item.collection.has_value() ? head : item.value,
+                .type = item.type(),
                 .lease = item.created_version == 0 ? 0 : item.lease};
     if (item.lifetime.has_value()) {
       row.expiry.deadline_ms = scope_.expiry.clock_ms + item.lifetime->left_ms;
@@ -76,15 +79,15 @@ class ShardStore final : public redis::Store {
     status_.Update(keys_.Delete(key, kept_hash).status());
   }
 
-  HashHead NewHash() override { return {.id = keys_.NewHashId()}; }
+  CollectionHead NewCollection() override { return {.id = keys_.NewHashId()}; }
 
-  std::optional<std::string> FindField(const HashHead& hash, std::string_view name) override {
+  std::optional<std::string> FindField(const CollectionHead& hash, std::string_view name) override {
     const std::optional<std::string> row = GetField(KeyOfField(hash, name));
     if (!row.has_value()) return std::nullopt;
     return std::string(DecodeField(*row).value);
   }
 
-  void WriteField(HashHead& hash, std::string_view name, std::string_view value) override {
+  void WriteField(CollectionHead& hash, std::string_view name, std::string_view value) override {
     std::string key = KeyOfField(hash, name);
     const std::optional<std::string> old = GetField(key);
     std::string row;
@@ -100,7 +103,7 @@ class ShardStore final : public redis::Store {
     scope_.rows.Put(std::move(key), std::move(row));
   }
 
-  void EraseField(HashHead& hash, std::string_view name) override {
+  void EraseField(CollectionHead& hash, std::string_view name) override {
     std::string key = KeyOfField(hash, name);
     const std::optional<std::string> old = GetField(key);
     if (!old.has_value()) return;
@@ -109,7 +112,7 @@ class ShardStore final : public redis::Store {
     scope_.rows.Delete(std::move(key));
   }
 
-  void WalkFields(const HashHead& hash, uint64_t cursor,
+  void WalkFields(const CollectionHead& hash, uint64_t cursor,
                   absl::FunctionRef<bool(const redis::Field&)> visit) override {
     scope_.budget.SpendOnWalk();
     const auto visit_row = [&](std::string_view key, std::string_view row) {

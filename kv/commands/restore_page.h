@@ -12,6 +12,7 @@
 #include "base/ids.h"
 #include "kv/commands/definition.h"
 #include "kv/commands/validator.h"
+#include "kv/commands/value_type.h"
 #include "sharding/slot.h"
 
 namespace flotilla::kv {
@@ -38,15 +39,17 @@ struct RestorePage {
   };
   struct Key {
     std::string key;
-    std::string value;  // of a hash: its head
+    std::string value;  // of a collection: its head and roots
     uint64_t version = 0;
     uint64_t created_version = 0;
     uint64_t expire_unix_ms = 0;
-    bool is_hash = false;
+    ValueType type = ValueType::kString;
 
+    bool is_collection() const { return type != ValueType::kString; }
     static void Fields(auto& self, auto& codec) {
       codec(self.key, self.value, self.version, self.created_version, self.expire_unix_ms,
-            self.is_hash);
+            self.type);
+      codec.Require(self.type <= ValueType::kStream);
     }
   };
   // Fields come before their hash's key, so that its expiry finds them all.

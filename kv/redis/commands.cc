@@ -7,6 +7,7 @@
 #include "absl/container/flat_hash_map.h"
 #include "base/check.h"
 #include "base/limit.h"
+#include "kv/cluster_version.h"
 #include "kv/redis/arguments.h"
 #include "sharding/slot.h"
 
@@ -32,23 +33,32 @@ bool IsSetThatReads(const Words& words) {
 void Command::ListKeys(const Words& words, KeyVisitor use) const {
   Access access = Has(kWrites) ? Access::kReadWrite : Access::kRead;
   if (Has(kBlind) && !IsSetThatReads(words)) access = Access::kWrite;
-  for (size_t i = 1; i < words.size(); ++i) {
-    if (IsKey(i)) use({access, words[i]});
-  }
+  const KeyIndexes at = KeysIn(words);
+  if (at.destination != 0 || keys == Keys::kSort) access = Access::kRead;
+  for (size_t i = at.first; i < at.end; i += at.step) use({access, words[i]});
+  if (at.destination != 0) use({Access::kWrite, words[at.destination]});
 }
 
 bool Command::SpansSlots(const Words& words) const {
   if (keys == Keys::kFirst || words.size() == 2) return false;
-  const sharding::Slot first = sharding::SlotOf(words[1]);
-  for (size_t i = 2; i < words.size(); ++i) {
-    if (IsKey(i) && sharding::SlotOf(words[i]) != first) return true;
-  }
-  return false;
+  const sharding::Slot first = sharding::SlotOf(RoutingKey(words));
+  bool spans = false;
+  ListKeys(words, [&](const KeyUse& use) { spans = spans || use.Slot() != first; });
+  return spans;
+}
+
+const std::string& RoutingKeyOf(const Words& words) {
+  const Command* const command = WellFormedCommand(words);
+  return command == nullptr ? words[1] : command->RoutingKey(words);
 }
 
 const std::string* Call::FirstKey() const {
   if (!watched.empty()) return &watched[0].key;
-  return commands.empty() || commands[0].size() < 2 ? nullptr : &commands[0][1];
+  return commands.empty() || commands[0].size() < 2 ? nullptr : &RoutingKeyOf(commands[0]);
+}
+
+uint32_t Call::VersionNeeded() const {
+  return AnyHas(*this, kSinceVersion4) ? kVersionWithCollections : 1;
 }
 
 void Call::ListKeys(KeyVisitor use) const {
@@ -73,8 +83,9 @@ void Call::Validate(Validator& check) const {
   for (const Words& words : commands) {
     const Command* command = WellFormedCommand(words);
     if (command == nullptr) return check.Refuse("a malformed Redis command");
+    const KeyIndexes keys = command->KeysIn(words);
     for (size_t i = 1; i < words.size(); ++i) {
-      if (!command->IsKey(i)) check.Value(words[i]);
+      if (!keys.Contains(i)) check.Value(words[i]);
     }
   }
   check.Limit("a call, in watched keys,", watched.size(), check.limits().max_batch_get);
@@ -130,12 +141,26 @@ void ReadCall::Validate(Validator& check) const {
   check.Require(!AnyHas(call, kWrites) && call.watched.empty(), "a read that needs the log");
 }
 
+std::span<const Command> AllCommands() {
+  static const auto* const kAll = [] {
+    auto* const all = new std::vector<Command>;
+    for (const auto table : {StringCommands(), KeyCommands(), HashCommands()}) {
+      all->insert(all->end(), table.begin(), table.end());
+    }
+    for (const auto table : {BitCommands(), ListCommands(), SetCommands(), SortedSetCommands(),
+                             StreamCommands(), SortCommands()}) {
+      for (const Command& command : table) all->emplace_back(command).traits |= kSinceVersion4;
+    }
+    return all;
+  }();
+  return *kAll;
+}
+
 // Each replica looks a command up many times: to route, validate, lock and run it.
 const Command* FindCommand(std::string_view name) {
   static const auto* const kByName = [] {
     auto* const by_name = new absl::flat_hash_map<std::string_view, const Command*>;
-    for (const std::span<const Command> table :
-         {StringCommands(), KeyCommands(), HashCommands(), std::span(&LifetimeCommand(), 1)}) {
+    for (const std::span<const Command> table : {AllCommands(), std::span(&LifetimeCommand(), 1)}) {
       for (const Command& command : table) by_name->emplace(command.name, &command);
     }
     return by_name;

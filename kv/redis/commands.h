@@ -14,6 +14,7 @@
 
 #include "kv/commands/definition.h"
 #include "kv/commands/redis_call.h"
+#include "kv/redis/key_indexes.h"
 #include "kv/redis/reply.h"
 #include "kv/redis/store.h"
 
@@ -23,22 +24,25 @@ struct Request {
   const Words& words;
   Store& store;
   bool resp3;
+  // Set in a script. A command that would do something else if it ran again, such as SPOP, leaves
+  // here the command that the script commits in its place.
+  Words* effect = nullptr;
 
   const std::string& name() const { return words[0]; }
   const std::string& key() const { return words[1]; }
 };
 
-// Where a command has its keys.
-enum class Keys : uint8_t { kFirst, kAll, kPairs };
-
-enum Trait : uint8_t {
+enum Trait : uint16_t {
   kReads = 0,
   kWrites = 1 << 0,
   kGrows = 1 << 1 | kWrites,       // a full disk refuses it
-  kWalks = 1 << 2,                 // over the fields of a hash
+  kWalks = 1 << 2,                 // it may read many rows of a collection
   kDivides = 1 << 3,               // it can run in each of its slots separately
   kBlind = 1 << 4,                 // it needs no right to read its keys
   kSetsExpiry = 1 << 5 | kWrites,  // a full disk refuses it if the key would live longer
+  kBlocks = 1 << 6,         // outside MULTI and scripts, the node waits while it finds nothing
+  kEnqueues = 1 << 7,       // in a pipeline it waits for the earlier writes to other slots
+  kSinceVersion4 = 1 << 8,  // AllCommands adds it to the tables that are new as a whole
 };
 
 // Counts the name too. A negative arity is a minimum.
@@ -55,14 +59,13 @@ struct Command {
 
   bool Takes(size_t words) const { return FitsArity(arity, words); }
   bool Has(Trait trait) const { return (traits & trait) == trait; }
-  bool IsKey(size_t word) const {
-    return word == 1 || keys == Keys::kAll || (keys == Keys::kPairs && word % 2 == 1);
-  }
   // Whether the last key of an MSET lacks its value. Redis notices that only when the command runs.
   bool LacksValue(const Words& words) const {
     return keys == Keys::kPairs && words.size() % 2 == 0;
   }
-  // Precondition for both: Takes(words.size()).
+  // Precondition for these: Takes(words.size()).
+  KeyIndexes KeysIn(const Words& words) const { return FindKeys(keys, words); }
+  const std::string& RoutingKey(const Words& words) const { return words[KeysIn(words).first]; }
   bool SpansSlots(const Words& words) const;
   void ListKeys(const Words& words, KeyVisitor use) const;
 };
@@ -70,11 +73,21 @@ struct Command {
 std::span<const Command> StringCommands();
 std::span<const Command> KeyCommands();
 std::span<const Command> HashCommands();
+std::span<const Command> BitCommands();
+std::span<const Command> ListCommands();
+std::span<const Command> SetCommands();
+std::span<const Command> SortedSetCommands();
+std::span<const Command> StreamCommands();
+std::span<const Command> SortCommands();
+// The commands of all those tables.
+std::span<const Command> AllCommands();
 // `LIFETIME key left-ms end-unix-ms` carries a TTL to another slot. No client can send it, because
 // the names of their commands are put into lower case.
 const Command& LifetimeCommand();
 // Returns null for an unknown name.
 const Command* FindCommand(std::string_view name);
+// Returns the key whose slot runs the command. Precondition: it has an argument.
+const std::string& RoutingKeyOf(const Words& words);
 bool AnyHas(const Call& call, Trait trait);
 
 // Runs a valid call, and stops early once it has handled 64 MiB. Returns nullopt if a watched key

@@ -18,11 +18,11 @@ class Hash {
   explicit Hash(const Request& request)
       : request_(request),
         store_(request.store),
-        item_(store_.Find(request.key()).value_or(Item{.hash = HashHead()})),
-        head_(item_.hash.value_or(HashHead())) {}
+        item_(store_.Find(request.key()).value_or(Item{.collection = CollectionHead()})),
+        head_(item_.collection.value_or(CollectionHead())) {}
 
-  bool is_string() const { return !item_.hash.has_value(); }
-  const HashHead& head() const { return head_; }
+  bool has_wrong_type() const { return item_.type() != ValueType::kHash; }
+  const CollectionHead& head() const { return head_; }
   uint64_t size() const { return head_.fields; }
 
   std::optional<std::string> Find(std::string_view name) const {
@@ -32,13 +32,13 @@ class Hash {
     if (size() > 0) store_.WalkFields(head_, cursor, visit);
   }
   void Write(std::string_view name, std::string_view value) {
-    if (head_.id == 0) head_ = store_.NewHash();
+    if (head_.id == 0) head_ = store_.NewCollection();
     store_.WriteField(head_, name, value);
   }
   void Erase(std::string_view name) { store_.EraseField(head_, name); }
   void Save() {
     if (size() == 0) return store_.Erase(request_.key(), head_.id);
-    item_.hash = head_;
+    item_.collection = head_;
     store_.Write(request_.key(), item_);
   }
 
@@ -46,7 +46,7 @@ class Hash {
   const Request& request_;
   Store& store_;
   Item item_;
-  HashHead head_;
+  CollectionHead head_;
 };
 
 // Redis lists a small hash in the order in which its fields were added, and programs rely on that.
@@ -68,14 +68,14 @@ class Listing {
 template <Reply (*kRun)(const Request&, Hash&)>
 Reply OnHash(const Request& request) {
   Hash hash(request);
-  return hash.is_string() ? kWrongType : kRun(request, hash);
+  return hash.has_wrong_type() ? kWrongType : kRun(request, hash);
 }
 
 Reply HashSet(const Request& request) {
   const Words& words = request.words;
   if (words.size() % 2 == 1) return WrongArity(request.name());
   Hash hash(request);
-  if (hash.is_string()) return kWrongType;
+  if (hash.has_wrong_type()) return kWrongType;
   if (request.name() == "hsetnx" && hash.Find(words[2]).has_value()) return Count(0);
   const uint64_t before = hash.size();
   for (size_t i = 2; i < words.size(); i += 2) hash.Write(words[i], words[i + 1]);
@@ -128,7 +128,7 @@ Reply Scan(const Request& request) {
   const std::optional<Reply> error = ParseScanOptions(std::span(request.words).subspan(2), options);
   if (error == kInvalidCursor) return kInvalidCursor;
   const Hash hash(request);
-  if (hash.is_string()) return kWrongType;
+  if (hash.has_wrong_type()) return kWrongType;
   if (hash.size() > 0 && options.type.has_value()) return kSyntaxError;
   if (hash.size() > 0 && error.has_value()) return *error;
   if (hash.size() <= kSmallHash) options.count = kSmallHash;
@@ -156,7 +156,7 @@ Reply HashIncrement(const Request& request) {
   const std::optional<int64_t> amount = ParseDecimal(request.words[3]);
   if (!amount.has_value()) return kNotAnInteger;
   Hash hash(request);
-  if (hash.is_string()) return kWrongType;
+  if (hash.has_wrong_type()) return kWrongType;
   const std::optional<int64_t> number = ParseDecimal(hash.Find(request.words[2]).value_or("0"));
   if (!number.has_value()) return Error("ERR hash value is not an integer");
   const std::optional<int64_t> sum = AddExactly(*number, *amount);
@@ -171,7 +171,7 @@ Reply HashIncrementFloat(const Request& request) {
   if (!amount.has_value()) return Error("ERR value is not a valid float");
   if (!std::isfinite(*amount)) return Error("ERR value is NaN or Infinity");
   Hash hash(request);
-  if (hash.is_string()) return kWrongType;
+  if (hash.has_wrong_type()) return kWrongType;
   const std::optional<long double> number = ParseFloat(hash.Find(request.words[2]).value_or("0"));
   if (!number.has_value()) return Error("ERR hash value is not a float");
   if (!std::isfinite(*number + *amount))

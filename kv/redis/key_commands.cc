@@ -28,7 +28,7 @@ Reply Delete(const Request& request) {
 Reply Type(const Request& request) {
   const std::optional<Item> item = request.store.Find(request.key());
   if (!item.has_value()) return "+none\r\n";
-  return item->hash.has_value() ? "+hash\r\n" : "+string\r\n";
+  return "+" + std::string(RedisName(item->type())) + "\r\n";
 }
 
 Reply Rename(const Request& request) {
@@ -38,7 +38,7 @@ Reply Rename(const Request& request) {
   const bool only_new = request.name() == "renamenx";
   if (only_new && request.store.Find(target).has_value()) return Count(0);
   if (target == request.key()) return kOk;
-  request.store.Erase(request.key(), item->hash.value_or(HashHead()).id);
+  request.store.Erase(request.key(), item->collection.value_or(CollectionHead()).id);
   item->created_version = 0;
   request.store.Write(target, *item);
   return only_new ? Count(1) : kOk;

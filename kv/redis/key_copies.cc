@@ -38,19 +38,19 @@ struct CopiedKey {
   static void Fields(auto& self, auto& codec) {
     auto& item = self.item;
     codec(item.version, item.value);
-    codec.Flags(item.lifetime, item.hash);
+    codec.Flags(item.lifetime, item.collection);
     if (item.lifetime.has_value()) {
       codec(item.lifetime->left_ms, item.lifetime->end_unix_ms, item.lifetime->assumed_passed_ms);
     }
-    if (!item.hash.has_value()) return;
-    codec(item.hash->fields, item.hash->bytes, item.hash->added);
+    if (!item.collection.has_value()) return;
+    codec(item.collection->fields, item.collection->bytes, item.collection->added);
     codec(self.walk_from, self.walk_to, self.fields);
   }
 };
 
 // Stops early once `bytes` exceeds the limit.
 void CopyFields(const KeyToCopy& asked, Store& store, CopiedKey& copy, uint64_t& bytes) {
-  const HashHead& hash = *copy.item.hash;
+  const CollectionHead& hash = *copy.item.collection;
   const auto add = [&](std::string_view name, std::string_view value, uint64_t order) {
     copy.fields.push_back({std::string(name), std::string(value), order});
     bytes += kBytesPerCopiedField + name.size() + value.size();
@@ -86,7 +86,7 @@ absl::StatusOr<std::vector<std::string>> EncodeCopies(const CopyKeys& read, Stor
   for (const KeyToCopy& asked : read.keys) {
     CopiedKey copy{store.Find(asked.key).value_or(Item())};
     bytes += copy.item.value.size();
-    if (copy.item.hash.has_value()) CopyFields(asked, store, copy, bytes);
+    if (copy.item.collection.has_value()) CopyFields(asked, store, copy, bytes);
     if (bytes > kReplyBytesMax) {
       return absl::InvalidArgumentError(
           "the command needs more than 10 MiB of values and fields from one slot");
@@ -97,7 +97,7 @@ absl::StatusOr<std::vector<std::string>> EncodeCopies(const CopyKeys& read, Stor
 }
 
 std::string EncodeCopy(const Item& item) {
-  FLOTILLA_CHECK(!item.hash.has_value());
+  FLOTILLA_CHECK(!item.collection.has_value());
   std::string encoded;
   FieldWriter{encoded}(CopiedKey{item});
   return encoded;
@@ -110,10 +110,10 @@ absl::Status KeyCopies::Add(KeyToCopy& asked, std::string_view encoded) {
   CopiedKey copy;
   FieldReader{in}(copy);
   FLOTILLA_RETURN_IF_ERROR(in.Finish("copy of a key"));
-  if (copy.item.hash.has_value()) {
-    HashCopy& hash =
-        hashes_.emplace_back(HashCopy{&asked, copy.item.hash->bytes, copy.walk_from, copy.walk_to});
-    copy.item.hash->id = hashes_.size();
+  if (copy.item.collection.has_value()) {
+    HashCopy& hash = hashes_.emplace_back(
+        HashCopy{&asked, copy.item.collection->bytes, copy.walk_from, copy.walk_to});
+    copy.item.collection->id = hashes_.size();
     for (const std::string& name : asked.fields) hash.fields[{Crc32c(name), name}];
     for (auto& [name, value, order] : copy.fields) {
       hash.fields[{Crc32c(name), name}] = FieldValue{std::move(value), order};
@@ -165,13 +165,13 @@ void KeyCopies::Erase(std::string_view key, uint64_t /*kept_hash*/) {
   ++changes_;
 }
 
-HashHead KeyCopies::NewHash() {
+CollectionHead KeyCopies::NewCollection() {
   hashes_.emplace_back();
   return {.id = hashes_.size()};
 }
 
 // A missing field counts as absent, so that one run can find many of them.
-std::optional<KeyCopies::FieldValue>& KeyCopies::FieldOf(const HashHead& hash,
+std::optional<KeyCopies::FieldValue>& KeyCopies::FieldOf(const CollectionHead& hash,
                                                          std::string_view name) {
   constexpr uint64_t kBytesPerMapNode = 128;
   HashCopy& copy = hashes_.at(hash.id - 1);
@@ -185,14 +185,14 @@ std::optional<KeyCopies::FieldValue>& KeyCopies::FieldOf(const HashHead& hash,
   return field->second;
 }
 
-std::optional<std::string> KeyCopies::FindField(const HashHead& hash, std::string_view name) {
+std::optional<std::string> KeyCopies::FindField(const CollectionHead& hash, std::string_view name) {
   const std::optional<FieldValue>& field = FieldOf(hash, name);
   if (!field.has_value()) return std::nullopt;
   bytes_handled_ += field->value.size();
   return field->value;
 }
 
-void KeyCopies::WriteField(HashHead& hash, std::string_view name, std::string_view value) {
+void KeyCopies::WriteField(CollectionHead& hash, std::string_view name, std::string_view value) {
   std::optional<FieldValue>& field = FieldOf(hash, name);
   if (!field.has_value()) {
     field = FieldValue{.order = hash.added++};
@@ -203,7 +203,7 @@ void KeyCopies::WriteField(HashHead& hash, std::string_view name, std::string_vi
   field->value = value;
 }
 
-void KeyCopies::EraseField(HashHead& hash, std::string_view name) {
+void KeyCopies::EraseField(CollectionHead& hash, std::string_view name) {
   std::optional<FieldValue>& field = FieldOf(hash, name);
   if (!field.has_value()) return;
   --hash.fields;
@@ -211,7 +211,7 @@ void KeyCopies::EraseField(HashHead& hash, std::string_view name) {
   field.reset();
 }
 
-void KeyCopies::WalkFields(const HashHead& hash, uint64_t cursor,
+void KeyCopies::WalkFields(const CollectionHead& hash, uint64_t cursor,
                            absl::FunctionRef<bool(const Field&)> visit) {
   HashCopy& copy = hashes_.at(hash.id - 1);
   if (cursor >= copy.from) {

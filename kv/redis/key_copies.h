@@ -56,11 +56,11 @@ class KeyCopies final : public Store {
   std::optional<Item> Find(std::string_view key) override;
   void Write(std::string_view key, const Item& item) override;
   void Erase(std::string_view key, uint64_t kept_hash) override;
-  HashHead NewHash() override;
-  std::optional<std::string> FindField(const HashHead& hash, std::string_view name) override;
-  void WriteField(HashHead& hash, std::string_view name, std::string_view value) override;
-  void EraseField(HashHead& hash, std::string_view name) override;
-  void WalkFields(const HashHead& hash, uint64_t cursor,
+  CollectionHead NewCollection() override;
+  std::optional<std::string> FindField(const CollectionHead& hash, std::string_view name) override;
+  void WriteField(CollectionHead& hash, std::string_view name, std::string_view value) override;
+  void EraseField(CollectionHead& hash, std::string_view name) override;
+  void WalkFields(const CollectionHead& hash, uint64_t cursor,
                   absl::FunctionRef<bool(const Field&)> visit) override;
   int64_t unix_ms() const override { return unix_ms_; }
   size_t max_value_bytes() const override { return max_value_bytes_; }
@@ -90,12 +90,12 @@ class KeyCopies final : public Store {
   };
 
   Entry& EntryOf(std::string_view key);
-  std::optional<FieldValue>& FieldOf(const HashHead& hash, std::string_view name);
+  std::optional<FieldValue>& FieldOf(const CollectionHead& hash, std::string_view name);
 
   const size_t max_value_bytes_;
   int64_t unix_ms_ = 0;
   std::map<std::string_view, Entry> entries_;
-  // HashHead::id counts from 1 in here, because the ids of different shards may be equal.
+  // CollectionHead::id counts from 1 in here, because the ids of different shards may be equal.
   std::vector<HashCopy> hashes_;
   bool is_incomplete_ = false;
   uint64_t changes_ = 0;

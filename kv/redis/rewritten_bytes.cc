@@ -43,7 +43,7 @@ class TrialStore final : public Store {
   std::optional<Item> Find(std::string_view) override {
     if (pttl_ == kAbsent) return std::nullopt;
     Item item;
-    if (is_hash_) item.hash.emplace();
+    if (is_hash_) item.collection.emplace();
     if (pttl_ != kStays) {
       item.lifetime = {.left_ms = pttl_,
                        .end_unix_ms = AddExactly(now_ms_, pttl_).value_or(INT64_MAX)};
@@ -57,12 +57,16 @@ class TrialStore final : public Store {
   }
   void Erase(std::string_view, uint64_t) override {}
 
-  HashHead NewHash() override { return {}; }
-  std::optional<std::string> FindField(const HashHead&, std::string_view) override { return {}; }
-  void WriteField(HashHead&, std::string_view, std::string_view) override {}
-  void EraseField(HashHead&, std::string_view) override {}
-  void WalkFields(const HashHead&, uint64_t, absl::FunctionRef<bool(const Field&)>) override {}
+  CollectionHead NewCollection() override { return {}; }
+  std::optional<std::string> FindField(const CollectionHead&, std::string_view) override {
+    return {};
+  }
+  void WriteField(CollectionHead&, std::string_view, std::string_view) override {}
+  void EraseField(CollectionHead&, std::string_view) override {}
+  void WalkFields(const CollectionHead&, uint64_t, absl::FunctionRef<bool(const Field&)>) override {
+  }
 
+  uint64_t NextRandom() override { return 0; }
   int64_t unix_ms() const override { return now_ms_; }
   size_t max_value_bytes() const override { return 0; }
   uint64_t bytes_handled() const override { return 0; }

@@ -1,4 +1,4 @@
-// What Redis commands see of a shard: strings and hashes, of which the expired ones are absent.
+// What Redis commands see of a shard: strings and collections. Expired keys are absent.
 #ifndef FLOTILLA_KV_REDIS_STORE_H_
 #define FLOTILLA_KV_REDIS_STORE_H_
 
@@ -9,14 +9,16 @@
 #include <string_view>
 
 #include "absl/functional/function_ref.h"
+#include "kv/commands/value_type.h"
 
 namespace flotilla::kv::redis {
 
-struct HashHead {
+struct CollectionHead {
   uint64_t id = 0;  // names the rows of its fields, and is never reused
   uint64_t fields = 0;
   uint64_t bytes = 0;
   uint64_t added = 0;  // fields ever
+  ValueType type = ValueType::kHash;
 };
 
 struct Lifetime {
@@ -27,12 +29,14 @@ struct Lifetime {
 };
 
 struct Item {
-  std::string value;
-  std::optional<HashHead> hash;
+  std::string value;  // of a collection: the roots of its trees, which a hash lacks
+  std::optional<CollectionHead> collection;
   std::optional<Lifetime> lifetime;
   uint64_t version = 0;
   uint64_t created_version = 0;  // 0: the item is new
   uint64_t lease = 0;            // a new item has none, whatever this says
+
+  ValueType type() const { return collection.has_value() ? collection->type : ValueType::kString; }
 };
 
 struct Field {
@@ -52,15 +56,19 @@ class Store {
   // The fields of `kept_hash` stay.
   virtual void Erase(std::string_view key, uint64_t kept_hash) = 0;
 
-  virtual HashHead NewHash() = 0;
-  virtual std::optional<std::string> FindField(const HashHead& hash, std::string_view name) = 0;
+  // The caller sets the type.
+  virtual CollectionHead NewCollection() = 0;
+  virtual std::optional<std::string> FindField(const CollectionHead& hash,
+                                               std::string_view name) = 0;
   // Both keep the head's counts. The caller writes the head.
-  virtual void WriteField(HashHead& hash, std::string_view name, std::string_view value) = 0;
-  virtual void EraseField(HashHead& hash, std::string_view name) = 0;
+  virtual void WriteField(CollectionHead& hash, std::string_view name, std::string_view value) = 0;
+  virtual void EraseField(CollectionHead& hash, std::string_view name) = 0;
   // Visits the fields from `cursor` on, until `visit` returns false.
-  virtual void WalkFields(const HashHead& hash, uint64_t cursor,
+  virtual void WalkFields(const CollectionHead& hash, uint64_t cursor,
                           absl::FunctionRef<bool(const Field&)> visit) = 0;
 
+  // In a write, all replicas draw the same numbers.
+  virtual uint64_t NextRandom() = 0;
   virtual int64_t unix_ms() const = 0;
   virtual size_t max_value_bytes() const = 0;
   // Whether SET with KEEPTTL keeps a key's lease. Older log entries detach the key.

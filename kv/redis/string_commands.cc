@@ -12,11 +12,9 @@ namespace flotilla::kv::redis {
 
 namespace {
 
-constexpr const char* kTooLong = "-ERR string exceeds maximum allowed size (max-value-size)\r\n";
-
 Reply ValueOf(const std::optional<Item>& item, const Request& request) {
   if (!item.has_value()) return Null(request.resp3);
-  return item->hash.has_value() ? kWrongType : Bulk(item->value);
+  return item->collection.has_value() ? kWrongType : Bulk(item->value);
 }
 
 // The options of SET and GETEX. One may be repeated, and excludes the others of its group.
@@ -107,7 +105,7 @@ Reply Get(const Request& request) { return ValueOf(request.store.Find(request.ke
 
 Reply GetDel(const Request& request) {
   const std::optional<Item> item = request.store.Find(request.key());
-  if (item.has_value() && !item->hash.has_value()) request.store.Erase(request.key(), 0);
+  if (item.has_value() && !item->collection.has_value()) request.store.Erase(request.key(), 0);
   return ValueOf(item, request);
 }
 
@@ -115,7 +113,7 @@ Reply GetEx(const Request& request) {
   const std::optional<Options> options = ParseOptions(request.words, 2);
   if (!options.has_value()) return kSyntaxError;
   std::optional<Item> item = request.store.Find(request.key());
-  if (!item.has_value() || item->hash.has_value()) return ValueOf(item, request);
+  if (!item.has_value() || item->collection.has_value()) return ValueOf(item, request);
   std::optional<Lifetime> lifetime;
   if (auto error = ReadLifetime(request, *options, lifetime)) return *error;
   if (lifetime.has_value() || (options->expiry == "persist" && item->lifetime.has_value()))
@@ -127,7 +125,8 @@ Reply MultiGet(const Request& request) {
   Reply reply = ArrayHead(request.words.size() - 1);
   for (size_t i = 1; i < request.words.size(); ++i) {
     const std::optional<Item> item = request.store.Find(request.words[i]);
-    reply += item.has_value() && !item->hash.has_value() ? Bulk(item->value) : Null(request.resp3);
+    reply +=
+        item.has_value() && !item->collection.has_value() ? Bulk(item->value) : Null(request.resp3);
     if (reply.size() > kReplyBytesMax) return kReplyTooLarge;
   }
   return reply;
@@ -147,7 +146,7 @@ Reply MultiSet(const Request& request) {
 
 Reply Append(const Request& request) {
   Item item = request.store.Find(request.key()).value_or(Item());
-  if (item.hash.has_value()) return kWrongType;
+  if (item.collection.has_value()) return kWrongType;
   item.value += request.words[2];
   if (item.value.size() > request.store.max_value_bytes()) return kTooLong;
   request.store.Write(request.key(), item);
@@ -156,7 +155,7 @@ Reply Append(const Request& request) {
 
 Reply Length(const Request& request) {
   const Item item = request.store.Find(request.key()).value_or(Item());
-  return item.hash.has_value() ? kWrongType : Count(item.value.size());
+  return item.collection.has_value() ? kWrongType : Count(item.value.size());
 }
 
 Reply GetRange(const Request& request) {
@@ -164,7 +163,7 @@ Reply GetRange(const Request& request) {
   const std::optional<int64_t> last = ParseDecimal(request.words[3]);
   if (!first.has_value() || !last.has_value()) return kNotAnInteger;
   const Item item = request.store.Find(request.key()).value_or(Item());
-  if (item.hash.has_value()) return kWrongType;
+  if (item.collection.has_value()) return kWrongType;
   const int64_t size = std::ssize(item.value);
   const auto from_start = [size](int64_t at) {
     return at < 0 ? std::max<int64_t>(size + at, 0) : at;
@@ -180,7 +179,7 @@ Reply SetRange(const Request& request) {
   if (!offset.has_value()) return kNotAnInteger;
   if (*offset < 0) return Error("ERR offset is out of range");
   Item item = request.store.Find(request.key()).value_or(Item());
-  if (item.hash.has_value()) return kWrongType;
+  if (item.collection.has_value()) return kWrongType;
   const std::string& patch = request.words[3];
   if (patch.empty()) return Count(item.value.size());
   const size_t end = static_cast<size_t>(*offset) + patch.size();
@@ -199,7 +198,7 @@ Reply Increment(const Request& request) {
   if (down && amount == std::numeric_limits<int64_t>::min())
     return Error("ERR decrement would overflow");
   Item item = request.store.Find(request.key()).value_or(Item{.value = "0"});
-  if (item.hash.has_value()) return kWrongType;
+  if (item.collection.has_value()) return kWrongType;
   const std::optional<int64_t> number = ParseDecimal(item.value);
   if (!number.has_value()) return kNotAnInteger;
   const std::optional<int64_t> sum = AddExactly(*number, down ? -*amount : *amount);
@@ -211,7 +210,7 @@ Reply Increment(const Request& request) {
 
 Reply IncrementFloat(const Request& request) {
   Item item = request.store.Find(request.key()).value_or(Item{.value = "0"});
-  if (item.hash.has_value()) return kWrongType;
+  if (item.collection.has_value()) return kWrongType;
   const std::optional<long double> number = ParseFloat(item.value);
   const std::optional<long double> amount = ParseFloat(request.words[2]);
   if (!number.has_value() || !amount.has_value()) return Error("ERR value is not a valid float");

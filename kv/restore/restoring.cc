@@ -33,11 +33,11 @@ absl::Status PutKey(const RestorePage::Key& key, const CommandScope& scope) {
   DataRow row{.version = key.version,
               .created_version = key.created_version,
               .value = key.value,
-              .is_hash = key.is_hash};
+              .type = key.type};
   if (key.expire_unix_ms != 0) {
     const uint64_t left = key.expire_unix_ms - std::min(key.expire_unix_ms, scope.unix_ms);
     // An expired hash is written all the same, because its fields are here and must go with it.
-    if (left == 0 && !key.is_hash) return absl::OkStatus();
+    if (left == 0 && !key.is_collection()) return absl::OkStatus();
     row.expiry = {.deadline_ms = scope.expiry.clock_ms + std::max<uint64_t>(left, 1),
                   .unix_ms = key.expire_unix_ms};
   }
@@ -107,9 +107,9 @@ void RestorePage::Validate(Validator& check) const {
   check.Require(id != 0, "a restore without an id");
   for (const Key& key : keys) {
     check.Key(key.key);
-    if (!key.is_hash) check.Limit("a value", key.value.size(), max_value_bytes);
+    if (!key.is_collection()) check.Limit("a value", key.value.size(), max_value_bytes);
     check.Require(key.created_version != 0 && key.created_version <= key.version &&
-                      (!key.is_hash || DecodeHashHead(key.value).ok()),
+                      (!key.is_collection() || DecodeCollectionHead(key.value).ok()),
                   "a malformed key in a restore");
   }
   for (const Field& field : fields) {

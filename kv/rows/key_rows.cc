@@ -38,7 +38,7 @@ Row ToRow(std::string_view key, const DataRow& row) {
           .version = row.version,
           .created_version = row.created_version,
           .expire_unix_ms = row.expiry.unix_ms,
-          .is_hash = row.is_hash,
+          .type = row.type,
           .is_leased = row.lease != 0};
 }
 
@@ -98,7 +98,7 @@ absl::Status KeyRows::DetachHash(std::string_view key) {
   FLOTILLA_ASSIGN_OR_RETURN(const std::optional<std::string> bytes, rows_.Get(row_key));
   if (!bytes.has_value()) return absl::DataLossError("the row of a locked hash is missing");
   FLOTILLA_ASSIGN_OR_RETURN(DataRow row, DecodeDataRow(*bytes));
-  row.is_hash = false;
+  row.type = ValueType::kString;
   rows_.Put(std::move(row_key), EncodeDataRow(row));
   return absl::OkStatus();
 }
@@ -166,13 +166,13 @@ void KeyRows::RecordOwner(uint64_t hash, std::string row_key) {
 }
 
 absl::Status KeyRows::Store(std::string row_key, const DataRow& row) {
-  if (MayLeaveRows() && !row.is_hash && expiry_.owning_keys == 0) {
+  if (MayLeaveRows() && !row.is_collection() && expiry_.owning_keys == 0) {
     if (expiry_.HasDeadlines() || expiry_.has_owner_rows) expiry_.ExpectLeftovers();
   } else {
     FLOTILLA_ASSIGN_OR_RETURN(const uint64_t hash, HashIdOf(row));
     FLOTILLA_ASSIGN_OR_RETURN(const uint64_t old_hash, Release(row_key, hash));
-    if (!MayLeaveRows() && (row.expiry.is_set() || row.is_hash)) ++expiry_.owning_keys;
-    if (MayLeaveRows() && row.is_hash && hash != old_hash) RecordOwner(hash, row_key);
+    if (!MayLeaveRows() && (row.expiry.is_set() || row.is_collection())) ++expiry_.owning_keys;
+    if (MayLeaveRows() && row.is_collection() && hash != old_hash) RecordOwner(hash, row_key);
   }
   if (row.expiry.is_set()) {
     const uint64_t deadline = row.expiry.deadline_ms;
@@ -216,12 +216,12 @@ absl::StatusOr<uint64_t> KeyRows::Release(const std::string& row_key, uint64_t k
 absl::StatusOr<uint64_t> KeyRows::Release(const std::string& row_key, const DataRow& old,
                                           uint64_t kept_hash) {
   if (!MayLeaveRows() && expiry_.owning_keys > 0) {
-    if (old.expiry.is_set() || old.is_hash) --expiry_.owning_keys;
+    if (old.expiry.is_set() || old.is_collection()) --expiry_.owning_keys;
     if (expiry_.owning_keys == 0 && expiry_.leases == 0) expiry_.first_deadline_ms = 0;
     if (old.expiry.is_set()) rows_.Delete(DeadlineRowKey({old.expiry.deadline_ms, row_key}));
   }
   FLOTILLA_ASSIGN_OR_RETURN(const uint64_t hash, HashIdOf(old));
-  if (old.is_hash && hash != kept_hash) DropHash(hash);
+  if (old.is_collection() && hash != kept_hash) DropHash(hash);
   return hash;
 }
 

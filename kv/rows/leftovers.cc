@@ -98,7 +98,7 @@ class LeftoverSearch {
   absl::Status RecordOwner(const std::string& row_key, const std::string& bytes) {
     FLOTILLA_ASSIGN_OR_RETURN(const DataRow row, DecodeDataRow(bytes));
     FLOTILLA_ASSIGN_OR_RETURN(const uint64_t hash, HashIdOf(row));
-    if (row.is_hash) keys_.RecordOwner(hash, row_key);
+    if (row.is_collection()) keys_.RecordOwner(hash, row_key);
     return absl::OkStatus();
   }
 
@@ -117,7 +117,7 @@ class LeftoverSearch {
     const uint64_t hash = DecodeOwnerRowKey(owner_key);
     FLOTILLA_ASSIGN_OR_RETURN(const DataRow row, ReadDataRow(row_key));
     FLOTILLA_ASSIGN_OR_RETURN(const uint64_t present_hash, HashIdOf(row));
-    if (row.is_hash && present_hash == hash) return absl::OkStatus();
+    if (row.is_collection() && present_hash == hash) return absl::OkStatus();
     keys_.DropHash(hash);
     ++removed_;
     return absl::OkStatus();

@@ -73,10 +73,10 @@ std::string EncodeDataRow(const DataRow& row) {
   constexpr size_t kLongestHeader = 3 + 10 + 10 + 1;
   std::string out;
   out.reserve(kLongestHeader + row.value.size());
-  FLOTILLA_CHECK(!row.is_hash || row.lease == 0);
-  PutFormat(out, row.is_hash      ? Format::kHashRow
-                 : row.lease != 0 ? Format::kLeasedDataRow
-                                  : Format::kDataRow);
+  FLOTILLA_CHECK(!row.is_collection() || row.lease == 0);
+  PutFormat(out, row.is_collection() ? Format::kHashRow
+                 : row.lease != 0    ? Format::kLeasedDataRow
+                                     : Format::kDataRow);
   PutVarint(out, row.version);
   PutVarint(out, row.version - row.created_version);
   PutVarint(out, row.expiry.deadline_ms);
@@ -88,11 +88,12 @@ std::string EncodeDataRow(const DataRow& row) {
 
 absl::StatusOr<DataRow> DecodeDataRow(std::string_view bytes) {
   Decoder in(bytes);
-  const bool is_hash = bytes.starts_with(static_cast<char>(Format::kHashRow));
+  const bool is_collection = bytes.starts_with(static_cast<char>(Format::kHashRow));
   const bool is_leased = bytes.starts_with(static_cast<char>(Format::kLeasedDataRow));
-  const Format format = is_hash || is_leased ? static_cast<Format>(bytes[0]) : Format::kDataRow;
+  const Format format =
+      is_collection || is_leased ? static_cast<Format>(bytes[0]) : Format::kDataRow;
   FLOTILLA_RETURN_IF_ERROR(ReadFormat(in, format, kDataRowName));
-  DataRow row{.version = in.Varint(), .is_hash = is_hash};
+  DataRow row{.version = in.Varint()};
   const uint64_t since_creation = in.Varint();
   row.expiry.deadline_ms = in.Varint();
   if (row.expiry.is_set()) row.expiry.unix_ms = in.Varint();
@@ -102,6 +103,10 @@ absl::StatusOr<DataRow> DecodeDataRow(std::string_view bytes) {
   }
   row.created_version = row.version - since_creation;
   row.value = in.rest();
+  if (is_collection) {
+    FLOTILLA_ASSIGN_OR_RETURN(const redis::CollectionHead head, DecodeCollectionHead(row.value));
+    row.type = head.type;
+  }
   return row;
 }
 
@@ -141,31 +146,42 @@ absl::StatusOr<uint64_t> DecodeDeadlineRow(const DeadlineRowId& id, std::string_
   return deadline_ms;
 }
 
-std::string EncodeHashHead(const redis::HashHead& head) {
+std::string EncodeCollectionHead(const redis::CollectionHead& head, std::string_view roots) {
   std::string out;
   for (const uint64_t number : {head.id, head.fields, head.bytes, head.added})
     PutVarint(out, number);
+  if (head.type == ValueType::kHash) return out;
+  PutFixed8(out, static_cast<uint8_t>(head.type));
+  PutString(out, roots);
   return out;
 }
 
-absl::StatusOr<redis::HashHead> DecodeHashHead(std::string_view bytes) {
+absl::StatusOr<redis::CollectionHead> DecodeCollectionHead(std::string_view bytes,
+                                                           std::string_view* roots) {
   Decoder in(bytes);
-  const redis::HashHead head{
+  redis::CollectionHead head{
       .id = in.Varint(), .fields = in.Varint(), .bytes = in.Varint(), .added = in.Varint()};
-  FLOTILLA_RETURN_IF_ERROR(in.Finish("hash row"));
+  if (!in.rest().empty()) {
+    head.type = static_cast<ValueType>(in.Fixed8());
+    if (!IsTreeType(head.type)) in.Fail();
+    const std::string_view stored = in.String();
+    if (roots != nullptr) *roots = stored;
+  }
+  FLOTILLA_RETURN_IF_ERROR(in.Finish("collection row"));
   return head;
 }
 
 absl::StatusOr<uint64_t> HashIdOf(const DataRow& row) {
-  if (!row.is_hash) return 0;
-  FLOTILLA_ASSIGN_OR_RETURN(const redis::HashHead head, DecodeHashHead(row.value));
+  if (!row.is_collection()) return 0;
+  FLOTILLA_ASSIGN_OR_RETURN(const redis::CollectionHead head, DecodeCollectionHead(row.value));
   return head.id;
 }
 
 uint64_t BytesOfFields(std::string_view data_row) {
   const absl::StatusOr<DataRow> row = DecodeDataRow(data_row);
-  return row.ok() && row->is_hash ? DecodeHashHead(row->value).value_or(redis::HashHead()).bytes
-                                  : 0;
+  return row.ok() && row->is_collection()
+             ? DecodeCollectionHead(row->value).value_or(redis::CollectionHead()).bytes
+             : 0;
 }
 
 std::string FieldRowsPrefix(uint64_t hash) {

@@ -69,11 +69,12 @@ struct DataRow {
   uint64_t created_version = 0;
   std::string_view value;  // into the decoded bytes
   Expiry expiry;
-  bool is_hash = false;  // the value is then a HashHead
-  uint64_t lease = 0;    // LeaseId::number; 0: the key has none, which is true of every hash
+  ValueType type = ValueType::kString;  // a collection's value is from EncodeCollectionHead
+  uint64_t lease = 0;  // LeaseId::number; 0: the key has none, like every collection
 
-  // Outside the Redis commands, a hash shows as an empty value.
-  std::string_view plain_value() const { return is_hash ? std::string_view() : value; }
+  bool is_collection() const { return type != ValueType::kString; }
+  // Outside the Redis commands, a collection shows as an empty value.
+  std::string_view plain_value() const { return is_collection() ? std::string_view() : value; }
 };
 std::string EncodeDataRow(const DataRow& row);
 absl::StatusOr<DataRow> DecodeDataRow(std::string_view bytes);
@@ -93,11 +94,13 @@ DeadlineRowId DecodeDeadlineRowKey(std::string_view row_key);
 std::string EncodeDeadlineRow(const DeadlineRowId& id, uint64_t deadline_ms);
 absl::StatusOr<uint64_t> DecodeDeadlineRow(const DeadlineRowId& id, std::string_view bytes);
 
-std::string EncodeHashHead(const redis::HashHead& head);
-absl::StatusOr<redis::HashHead> DecodeHashHead(std::string_view bytes);
-// Returns 0 unless the row is that of a hash.
+// `roots` is redis::Item::value, which is empty for a hash.
+std::string EncodeCollectionHead(const redis::CollectionHead& head, std::string_view roots = {});
+absl::StatusOr<redis::CollectionHead> DecodeCollectionHead(std::string_view bytes,
+                                                           std::string_view* roots = nullptr);
+// Returns 0 unless the row is that of a collection.
 absl::StatusOr<uint64_t> HashIdOf(const DataRow& row);
-// Returns 0 unless the encoded row is that of a hash.
+// Returns 0 unless the encoded row is that of a collection.
 uint64_t BytesOfFields(std::string_view data_row);
 
 // Fields are ordered by the checksum of their names, so that a number can serve as a cursor.

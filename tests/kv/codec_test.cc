@@ -242,7 +242,8 @@ std::vector<Codec> ExpiryAndRedisCodecs() {
            .recode = Recode<DecodeCommand, EncodeCommand>,
            .dir = "leftovers/"},
           {.name = "expiring_hash_row",
-           .golden = EncodeDataRow({9, 8, EncodeHashHead({1, 2, 3, 4}), {5, 6}, true}),
+           .golden =
+               EncodeDataRow({9, 8, EncodeCollectionHead({1, 2, 3, 4}), {5, 6}, ValueType::kHash}),
            .recode = Recode<DecodeDataRow, EncodeDataRow>,
            .open_ended = true},
           {.name = "read_result_with_expiry",

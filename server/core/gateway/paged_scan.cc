@@ -34,7 +34,7 @@ ScanRow RowOf(v1::KeyValue& row) {
           .version = row.version(),
           .created_version = row.created_version(),
           .expire_time_ms = row.expire_time_ms(),
-          .is_hash = row.is_hash(),
+          .type = row.is_hash(),
           .is_leased = row.is_leased()};
 }
 
@@ -44,7 +44,7 @@ void EncodeRow(ScanRow row, v1::KeyValue* out) {
   out->set_version(row.version);
   out->set_created_version(row.created_version);
   out->set_expire_time_ms(row.expire_time_ms);
-  out->set_is_hash(row.is_hash);
+  out->set_is_hash(row.type != 0);
   out->set_is_leased(row.is_leased);
 }
 

@@ -77,8 +77,9 @@ class ReadOnlyTxn final : public std::enable_shared_from_this<ReadOnlyTxn> {
 
 template <typename To, typename From>
 To ConvertRow(From& row, uint64_t expire_time_ms) {
-  return {std::move(row.key), std::move(row.value), row.version,  row.created_version,
-          expire_time_ms,     row.is_hash,          row.is_leased};
+  return {std::move(row.key),  std::move(row.value), row.version,
+          row.created_version, expire_time_ms,       static_cast<decltype(To::type)>(row.type),
+          row.is_leased};
 }
 
 sharding::SlotRange SlotRangeInSnapshot(const Snapshot& snapshot, sharding::Slot slot) {

@@ -79,8 +79,7 @@ class Listing final : public KeyspaceWalk {
  private:
   void OnPage(kv::ReadResult page) override {
     for (const std::optional<kv::Row>& row : page.rows) {
-      if (options_.type.has_value() && !Is(*options_.type, row->is_hash ? "hash" : "string"))
-        continue;
+      if (options_.type.has_value() && !Is(*options_.type, kv::RedisName(row->type))) continue;
       if (!kv::redis::MatchesGlob(options_.pattern, row->key)) continue;
       keys_ += Bulk(row->key);
       ++found_;

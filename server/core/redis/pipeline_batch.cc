@@ -126,7 +126,8 @@ bool PipelineBatch::SendNatively(Group& group) {
   shards.Read(caller(), {.operation = kv::Get{std::move(key)}}, client_.read_level,
               [this, &group](const node::ReadReply& reply) {
                 for (const std::optional<kv::Row>& row : reply.result.rows)
-                  OnReply(group, row->is_hash ? kv::redis::kWrongType : Bulk(row->value), true);
+                  OnReply(group, row->is_collection() ? kv::redis::kWrongType : Bulk(row->value),
+                          true);
                 if (reply.error.ok() && reply.result.rows.empty())
                   StoreReply(group, Null(client_.resp3));
                 Continue(group, reply.error);

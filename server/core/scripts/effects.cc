@@ -67,9 +67,9 @@ void Effects::Record(Words words) {
 void Effects::RecordRename(const std::string& from, const std::string& to) {
   const kv::redis::Item item = copies_.Find(to).value();
   Record({"del", from});
-  if (item.hash.has_value()) {
+  if (item.collection.has_value()) {
     std::multimap<uint64_t, kv::redis::Field> in_order;
-    copies_.WalkFields(*item.hash, 0, [&in_order](const kv::redis::Field& field) {
+    copies_.WalkFields(*item.collection, 0, [&in_order](const kv::redis::Field& field) {
       in_order.emplace(field.order, field);
       return true;
     });

@@ -87,7 +87,7 @@ class Evaluator::BatchRun {
     for (const kv::redis::KeyToCopy& one : input.keys) {
       const std::optional<kv::redis::Item>& item = copies_.Peek(one.key);
       // Without a commit, the guesser learns only that a key exists.
-      const bool is_kept = !commands.empty() && item.has_value() && !item->hash.has_value() &&
+      const bool is_kept = !commands.empty() && item.has_value() && !item->collection.has_value() &&
                            item->value.size() <= KeyGuesser::kRememberedBytes;
       if (is_kept && ends_with_one_key && one.key == commands.back()[1]) {
         evaluation.last_written = evaluation.items.size();

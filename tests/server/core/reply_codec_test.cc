@@ -215,7 +215,8 @@ TEST(ReplyCodec, ReadsHaveNoOutcome) {
 
 TEST(ReplyCodec, ARowShowsItsExpiryTimeAndKind) {
   node::ReadReply reply;
-  reply.result.rows = {kv::Row{.key = "k", .version = 5, .expire_unix_ms = 77, .is_hash = true}};
+  reply.result.rows = {
+      kv::Row{.key = "k", .version = 5, .expire_unix_ms = 77, .type = kv::ValueType::kHash}};
   const v1::KeyValue row = Encoded(kKindOf<kv::Get>, reply).get().row();
   EXPECT_EQ(row.expire_time_ms(), 77u);
   EXPECT_TRUE(row.is_hash());

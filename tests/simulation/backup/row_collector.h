@@ -39,8 +39,8 @@ class RowCollector final : public backup::Cluster {
     }
     for (const kv::RestorePage::Key& key : page.keys) {
       FoundKey found{{}, key.version, key.created_version, key.expire_unix_ms};
-      if (key.is_hash) {
-        found.contents.fields = hashes_[kv::DecodeHashHead(key.value).value().id];
+      if (key.is_collection()) {
+        found.contents.fields = hashes_[kv::DecodeCollectionHead(key.value).value().id];
       } else {
         found.contents.value = key.value;
       }

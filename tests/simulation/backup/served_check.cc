@@ -66,7 +66,7 @@ std::optional<FoundKey> ReadServedKey(FaultyCluster& cluster, const std::string&
 
   kv::redis::ReadCall call;
   call.call.commands = {{"pttl", key}};
-  if (row.is_hash) call.call.commands.push_back({"hgetall", key});
+  if (row.is_collection()) call.call.commands.push_back({"hgetall", key});
   const node::ReadReply more = cluster.Read(cluster.AnyNode(), {.operation = call});
   if (!more.error.ok() || more.result.wrong_shard) return std::nullopt;
   const int64_t ttl = ParseDecimal(ItemsOf(more.result.rows.at(0)).at(0).substr(1)).value_or(0);
@@ -74,7 +74,7 @@ std::optional<FoundKey> ReadServedKey(FaultyCluster& cluster, const std::string&
   if (row.expire_unix_ms == 0 ? ttl != -1 : std::chrono::abs(error) > kClockErrorMax) {
     cluster.record().Fail(absl::StrCat("wrong contents: ", key, " has ", ttl, " ms to live"));
   }
-  if (!row.is_hash) {
+  if (!row.is_collection()) {
     found.contents.value = row.value;
     return found;
   }

@@ -27,7 +27,7 @@ KeyState ReadKeyState(const tests::MemoryState& state, const std::string& key) {
                    static_cast<int64_t>(row.expiry.deadline_ms),
                    static_cast<int64_t>(row.expiry.unix_ms),
                    row.lease == 0 ? "" : LeaseName(key, row.lease)};
-  if (!row.is_hash) return std::make_shared<StoredKey>(std::move(stored));
+  if (!row.is_collection()) return std::make_shared<StoredKey>(std::move(stored));
   const std::string prefix = kv::FieldRowsPrefix(kv::HashIdOf(row).value());
   std::multimap<uint64_t, std::pair<std::string, std::string>> in_order;
   for (auto at = state.rows().lower_bound(prefix);
@@ -68,7 +68,7 @@ std::map<std::string, std::vector<KeyEvent>> RecordedEvents(const ReplayedStep& 
                                row.value,
                                row.created_version,
                                static_cast<int64_t>(row.expire_unix_ms),
-                               row.is_hash,
+                               row.is_collection(),
                                row.is_leased});
   }
   return events;

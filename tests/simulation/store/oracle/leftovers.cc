@@ -33,9 +33,9 @@ std::string LeftoverInRows(const storage::Engine& engine, ShardId shard, KeptSta
     if (rows->key() < kv::AllDataRowsEnd()) {
       const kv::DataRow row = kv::DecodeDataRow(rows->value()).value();
       if (row.expiry.is_set() || row.lease != 0) return "the row of an expired key";
-      if (!row.is_hash) continue;
+      if (!row.is_collection()) continue;
       ++hashes;
-      fields += kv::DecodeHashHead(row.value).value().fields;
+      fields += kv::DecodeCollectionHead(row.value).value().fields;
     } else if (is_like(kv::FieldRowsPrefix(0))) {
       --fields;
     } else if (is_like(kv::OwnerRowKey(0))) {

@@ -58,7 +58,7 @@ class RowAudit {
 
  private:
   struct Hash {
-    kv::redis::HashHead head;
+    kv::redis::CollectionHead head;
     std::string key;
     bool has_owner_row = false;
     std::set<uint64_t> orders;
@@ -68,13 +68,13 @@ class RowAudit {
   const char* TakeKey(std::string_view key, std::string_view value) {
     const absl::StatusOr<kv::DataRow> row = kv::DecodeDataRow(value);
     if (!row.ok()) return "a row that cannot be read";
-    if (row->expiry.is_set() || row->is_hash) ++owning_keys_;
+    if (row->expiry.is_set() || row->is_collection()) ++owning_keys_;
     if (row->expiry.is_set()) {
       deadlines_.emplace(key, row->expiry.deadline_ms);
       unindexed_.emplace(key);
     }
-    if (!row->is_hash) return nullptr;
-    const auto head = kv::DecodeHashHead(row->value).value_or(kv::redis::HashHead());
+    if (!row->is_collection()) return nullptr;
+    const auto head = kv::DecodeCollectionHead(row->value).value_or(kv::redis::CollectionHead());
     if (head.fields == 0) return "an empty hash";
     if (head.id > applied_.revision) return "a hash whose id is still to be given out";
     const bool is_new =
