@@ -10,6 +10,7 @@
 #include "base/coding.h"
 #include "base/crc32c.h"
 #include "base/status_macros.h"
+#include "kv/redis/tree_pages.h"
 
 namespace flotilla::backup {
 
@@ -139,15 +140,16 @@ class Restorer {
       return AddSessionRow(key, value);
     }));
     return shard.ForEachKey(
-        options_.prefix, [&](std::string_view key, const kv::DataRow& row) -> absl::Status {
-          // A repeated restore must give each hash the same id, also once the backup has gained the
-          // entry that removes this one.
+        options_.prefix,
+        [&](uint32_t database, std::string_view key, const kv::DataRow& row) -> absl::Status {
+          // A repeated restore must give each hash the same id, also once the
+          // backup has gained the entry that removes this one.
           if (row.is_collection() && HasExpired(row, options_)) return absl::OkStatus();
           kv::RestorePage::Key restored{std::string(key),    std::string(row.value), row.version,
                                         row.created_version, row.expiry.unix_ms,     row.type};
           if (row.is_collection()) FLOTILLA_RETURN_IF_ERROR(SendFields(shard, restored));
           CountKey(key, row, options_, progress_);
-          return sender_.Add(std::move(restored));
+          return sender_.Add(database, std::move(restored));
         });
   }
 
@@ -159,16 +161,37 @@ class Restorer {
     return id.token.epoch() == epoch_ ? absl::OkStatus() : sessions_.AddRow(key, value);
   }
 
-  // Hashes of different old shards may share an id, so each gets a new one.
-  absl::Status SendFields(const RebuiltShard& shard, kv::RestorePage::Key& hash) {
-    FLOTILLA_ASSIGN_OR_RETURN(kv::redis::CollectionHead head, kv::DecodeCollectionHead(hash.value));
-    const std::string fields = kv::FieldRowsPrefix(head.id);
+  // Collections of different old shards may share an id, so each gets a new one.
+  absl::Status SendFields(const RebuiltShard& shard, kv::RestorePage::Key& key) {
+    const std::string stored = std::move(key.value);
+    std::string_view root;
+    FLOTILLA_ASSIGN_OR_RETURN(kv::redis::CollectionHead head,
+                              kv::DecodeCollectionHead(stored, &root));
+    const uint64_t old_id = head.id;
     head.id = ++hashes_;
-    hash.value = kv::EncodeCollectionHead(head);
-    return shard.ForEachRow(fields, [&](std::string_view key, std::string_view row) {
-      return sender_.Add(kv::RestorePage::Field{
-          hash.key, head.id, std::string(kv::DecodeFieldRowKey(key).field), std::string(row)});
-    });
+    key.value = kv::EncodeCollectionHead(head, root);
+    const auto send = [&](std::string_view name, std::string row) {
+      return sender_.Add(
+          kv::RestorePage::Field{key.key, head.id, std::string(name), std::move(row)});
+    };
+    if (head.type == kv::ValueType::kHash) {
+      return shard.ForEachRow(kv::FieldRowsPrefix(old_id), [&](auto row_key, auto row) {
+        return send(kv::DecodeFieldRowKey(row_key).field, std::string(row));
+      });
+    }
+    absl::Status status;
+    const auto find = [&](std::string_view name) -> std::optional<std::string> {
+      const auto row = shard.rows().Get(kv::FieldRowKey(old_id, name));
+      status.Update(row.status());
+      if (!status.ok() || !row->has_value()) return std::nullopt;
+      return std::string(kv::DecodeFieldRow(**row).value);
+    };
+    const auto visit = [&](std::string_view name, std::string_view value) {
+      if (status.ok()) status = send(name, kv::EncodeFieldRow(value));
+    };
+    if (!kv::redis::ForEachTreeField(head, root, find, visit))
+      status.Update(absl::DataLossError("a page of a collection is missing or malformed"));
+    return status;
   }
 
   PageSender& sender_;
@@ -208,7 +231,7 @@ absl::StatusOr<RestoreProgress> Verify(const Catalog& catalog, const Workshop& w
   FLOTILLA_ASSIGN_OR_RETURN(const std::vector<Recipe> recipes,
                             CutLogs(catalog, workshop.store, options.time));
   RestoreProgress progress;
-  const auto count = [&](std::string_view key, const kv::DataRow& row) {
+  const auto count = [&](uint32_t, std::string_view key, const kv::DataRow& row) {
     CountKey(key, row, options, progress);
     return absl::OkStatus();
   };
@@ -226,10 +249,11 @@ absl::Status VisitKeys(const Catalog& catalog, const Workshop& workshop,
   RestoreProgress progress;
   return ForEachShard(recipes, workshop, progress, [&](const RebuiltShard& shard) {
     options.on_progress(progress);
-    return shard.ForEachKey(options.prefix, [&](std::string_view key, const kv::DataRow& row) {
-      CountKey(key, row, options, progress);
-      return HasExpired(row, options) ? absl::OkStatus() : visit(shard, key, row);
-    });
+    return shard.ForEachKey(
+        options.prefix, [&](uint32_t database, std::string_view key, const kv::DataRow& row) {
+          CountKey(key, row, options, progress);
+          return HasExpired(row, options) ? absl::OkStatus() : visit(shard, database, key, row);
+        });
   });
 }
 

@@ -100,16 +100,6 @@ int64_t Decoder::SignedVarint() {
 
 std::string_view Decoder::String() { return Raw(Varint()); }
 
-std::string_view Decoder::Raw(size_t size) {
-  if (!ok_ || size > rest_.size()) {
-    Fail();
-    return {};
-  }
-  const std::string_view bytes = rest_.substr(0, size);
-  rest_.remove_prefix(size);
-  return bytes;
-}
-
 absl::Status Decoder::Finish(std::string_view what) const {
   if (ok_ && rest_.empty()) return absl::OkStatus();
   return absl::DataLossError(std::string(what) + (ok_ ? " has bytes left over" : " is cut short"));

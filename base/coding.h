@@ -52,7 +52,15 @@ class Decoder {
   int64_t SignedVarint();
   // A view into the input.
   std::string_view String();
-  std::string_view Raw(size_t size);
+  std::string_view Raw(size_t size) {
+    if (!ok_ || size > rest_.size()) {
+      Fail();
+      return {};
+    }
+    const std::string_view bytes = rest_.substr(0, size);
+    rest_.remove_prefix(size);
+    return bytes;
+  }
   uint64_t Ordered64();
 
   bool ok() const { return ok_; }

@@ -33,9 +33,25 @@ flotilla_library(kv
     redis/key_commands.cc
     redis/key_copies.cc
     redis/key_indexes.cc
+    redis/read_ahead.cc
     redis/reply.cc
     redis/rewritten_bytes.cc
     redis/string_commands.cc
+    redis/tree_pages.cc
+    redis/collections/collection.cc
+    redis/collections/list_commands.cc
+    redis/collections/members.cc
+    redis/collections/pop_arguments.cc
+    redis/collections/random_members.cc
+    redis/collections/rebuild.cc
+    redis/collections/set_algebra.cc
+    redis/collections/set_commands.cc
+    redis/collections/sort_commands.cc
+    redis/collections/sorted_set_commands.cc
+    redis/collections/sorted_set_ranges.cc
+    redis/collections/stream.cc
+    redis/collections/stream_commands.cc
+    redis/collections/tree.cc
     restore/restoring.cc
     rows/change_log.cc
     rows/digest.cc
@@ -75,6 +91,7 @@ flotilla_library(kv
     apply/sweep.h
     apply/txn_parts.h
     apply/txn_steps.h
+    commands/await_writes.h
     commands/condition.h
     commands/definition.h
     commands/history_operations.h
@@ -98,9 +115,22 @@ flotilla_library(kv
     redis/key_copies.h
     redis/key_indexes.h
     redis/lifetimes.h
+    redis/read_ahead.h
     redis/reply.h
     redis/rewritten_bytes.h
     redis/store.h
+    redis/tree_pages.h
+    redis/collections/collection.h
+    redis/collections/command_steps.h
+    redis/collections/members.h
+    redis/collections/pop_arguments.h
+    redis/collections/random_members.h
+    redis/collections/ranks.h
+    redis/collections/rebuild.h
+    redis/collections/set_algebra.h
+    redis/collections/sorted_set_ranges.h
+    redis/collections/stream.h
+    redis/collections/tree.h
     restore/restoring.h
     rows/change_log.h
     rows/command_scope.h

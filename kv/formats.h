@@ -15,6 +15,7 @@ namespace flotilla::kv {
 
 enum class Format : uint8_t {
   kAppliedRow = 'A',
+  kDroppedPagesRow = 'B',
   kCommand = 'C',
   kTxnRecordRow = 'D',
   kEntryPayload = 'E',

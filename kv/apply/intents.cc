@@ -30,16 +30,27 @@ std::vector<FieldIntent> ChangedFieldsOf(uint64_t hash, const ChangedRows& chang
   return fields;
 }
 
+// By collection. A whole collection needs no such intent, because the commit drops it again.
+std::map<uint64_t, std::vector<FieldIntent>> DroppedPagesIn(const ChangedRows& changed) {
+  std::map<uint64_t, std::vector<FieldIntent>> dropped;
+  const auto end = changed.lower_bound(OwnerRowKey(0));
+  for (auto row = changed.lower_bound(DroppedRowKey(0)); row != end; ++row) {
+    if (const auto pages = DecodeDroppedPages(row->second->value_or("")))
+      dropped[pages->collection].push_back({.row = *row->second});
+  }
+  return dropped;
+}
+
 // `owners` has the key of each hash that the intents leave.
 absl::Status MarkHandovers(const std::map<uint64_t, std::string_view>& owners,
-                           const RowSource& before, std::vector<Intent>& intents) {
+                           const CommandScope& before, std::vector<Intent>& intents) {
   if (owners.empty()) return absl::OkStatus();
   std::set<sharding::Slot> slots;
   for (const auto& [hash, key] : owners) slots.insert(sharding::SlotOf(key));
   for (Intent& intent : intents) {
     if (!slots.contains(sharding::SlotOf(intent.key))) continue;
     FLOTILLA_ASSIGN_OR_RETURN(const std::optional<std::string> bytes,
-                              before.Get(DataRowKey(0, intent.key)));
+                              before.rows.Get(DataRowKey(before.keyspace, intent.key)));
     if (!bytes.has_value()) continue;
     FLOTILLA_ASSIGN_OR_RETURN(const DataRow row, DecodeDataRow(*bytes));
     FLOTILLA_ASSIGN_OR_RETURN(const uint64_t hash, HashIdOf(row));
@@ -49,9 +60,11 @@ absl::Status MarkHandovers(const std::map<uint64_t, std::string_view>& owners,
   return absl::OkStatus();
 }
 
-void ApplyFields(std::vector<FieldIntent> fields, PendingRows& rows) {
+void ApplyFields(std::vector<FieldIntent> fields, PendingRows& rows, KeyRows& keys) {
   for (FieldIntent& field : fields) {
-    if (field.row.has_value()) {
+    if (field.row_key.empty()) {
+      keys.QueueForReaper(std::move(field.row).value_or(""));
+    } else if (field.row.has_value()) {
       rows.Put(std::move(field.row_key), *std::move(field.row));
     } else {
       rows.Delete(std::move(field.row_key));
@@ -84,13 +97,14 @@ absl::Status RecordIntent(const TxnPart& part, const Intent& intent, RecordedKey
 
 absl::StatusOr<CollectedIntents> CollectIntents(std::span<const std::string_view> writes,
                                                 const storage::WriteBatch& changes,
-                                                const RowSource& before) {
+                                                const CommandScope& before) {
   ChangedRows changed;
   for (const auto& [row_key, row] : changes.operations()) changed[row_key] = &row;
+  auto dropped = DroppedPagesIn(changed);
   CollectedIntents collected;
   std::map<uint64_t, std::string_view> owners;
   for (auto key = writes.rbegin(); key != writes.rend(); ++key) {
-    const auto change = changed.extract(DataRowKey(0, *key));
+    const auto change = changed.extract(DataRowKey(before.keyspace, *key));
     if (change.empty()) continue;
     Intent& intent = collected.intents.emplace_back(Intent{std::string(*key), *change.mapped()});
     collected.bytes += key->size();
@@ -101,6 +115,7 @@ absl::StatusOr<CollectedIntents> CollectIntents(std::span<const std::string_view
     FLOTILLA_ASSIGN_OR_RETURN(const uint64_t hash, HashIdOf(row));
     owners[hash] = *key;
     intent.fields = ChangedFieldsOf(hash, changed, collected.bytes);
+    for (FieldIntent& pages : dropped[hash]) intent.fields->push_back(std::move(pages));
   }
   std::ranges::reverse(collected.intents);
   FLOTILLA_RETURN_IF_ERROR(MarkHandovers(owners, before, collected.intents));
@@ -128,7 +143,7 @@ absl::Status ApplyIntents(const TxnPart& part, const TxnRows& txns, const Comman
     if (!scope.slot_range.Contains(sharding::SlotOf(intent.key))) continue;
     if (!part.is_recorded()) FLOTILLA_RETURN_IF_ERROR(RecordIntent(part, intent, recorded, keys));
     if (intent.hands_over_hash) FLOTILLA_RETURN_IF_ERROR(keys.DetachHash(intent.key));
-    if (intent.fields.has_value()) ApplyFields(*std::move(intent.fields), scope.rows);
+    if (intent.fields.has_value()) ApplyFields(*std::move(intent.fields), scope.rows, keys);
     if (intent.row.has_value()) {
       FLOTILLA_ASSIGN_OR_RETURN(const DataRow row, DecodeDataRow(*intent.row));
       FLOTILLA_RETURN_IF_ERROR(keys.WritePrepared(intent.key, row));

@@ -4,8 +4,7 @@
 #include <utility>
 
 #include "base/check.h"
-#include "base/coding.h"
-#include "base/crc32c.h"
+#include "base/random.h"
 #include "base/status_macros.h"
 #include "kv/cluster_version.h"
 #include "kv/redis/commands.h"
@@ -19,17 +18,6 @@ namespace {
 
 using redis::CollectionHead;
 using redis::Item;
-
-std::string KeyOfField(const CollectionHead& hash, std::string_view name) {
-  return FieldRowKey({hash.id, Crc32c(name), name});
-}
-
-// A field's row holds its order as a varint, and then its value.
-redis::Field DecodeField(std::string_view row) {
-  Decoder in(row);
-  const uint64_t order = in.Varint();
-  return {.value = in.rest(), .order = order};
-}
 
 class ShardStore final : public redis::Store {
  public:
@@ -50,9 +38,9 @@ class ShardStore final : public redis::Store {
     Item item{.version = row.version, .created_version = row.created_version, .lease = row.lease};
     if (row.expiry.is_set()) item.lifetime = LifetimeOf(row.expiry);
     if (row.is_collection()) {
-      std::string_view roots;
-      item.collection = Checked(DecodeCollectionHead(row.value, &roots));
-      item.value = roots;
+      std::string_view root;
+      item.collection = Checked(DecodeCollectionHead(row.value, &root));
+      item.value = root;
     } else {
       item.value = row.value;
     }
@@ -82,17 +70,16 @@ class ShardStore final : public redis::Store {
   CollectionHead NewCollection() override { return {.id = keys_.NewHashId()}; }
 
   std::optional<std::string> FindField(const CollectionHead& hash, std::string_view name) override {
-    const std::optional<std::string> row = GetField(KeyOfField(hash, name));
-    if (!row.has_value()) return std::nullopt;
-    return std::string(DecodeField(*row).value);
+    std::optional<std::string> row = GetField(FieldRowKey(hash.id, name));
+    if (row.has_value()) row->erase(0, row->size() - DecodeFieldRow(*row).value.size());
+    return row;
   }
 
   void WriteField(CollectionHead& hash, std::string_view name, std::string_view value) override {
-    std::string key = KeyOfField(hash, name);
+    std::string key = FieldRowKey(hash.id, name);
     const std::optional<std::string> old = GetField(key);
-    std::string row;
-    PutVarint(row, old.has_value() ? DecodeField(*old).order : hash.added++);
-    row += value;
+    std::string row =
+        EncodeFieldRow(value, old.has_value() ? DecodeFieldRow(*old).order : hash.added++);
     if (old.has_value()) {
       hash.bytes -= old->size();
     } else {
@@ -104,7 +91,7 @@ class ShardStore final : public redis::Store {
   }
 
   void EraseField(CollectionHead& hash, std::string_view name) override {
-    std::string key = KeyOfField(hash, name);
+    std::string key = FieldRowKey(hash.id, name);
     const std::optional<std::string> old = GetField(key);
     if (!old.has_value()) return;
     --hash.fields;
@@ -118,7 +105,7 @@ class ShardStore final : public redis::Store {
     const auto visit_row = [&](std::string_view key, std::string_view row) {
       scope_.budget.Spend(key.size() + row.size());
       const FieldRowId id = DecodeFieldRowKey(key);
-      redis::Field field = DecodeField(row);
+      redis::Field field = DecodeFieldRow(row);
       field.name = id.field;
       field.cursor = id.checksum;
       return visit(field);
@@ -128,12 +115,37 @@ class ShardStore final : public redis::Store {
                                     FieldRowKey({.hash = hash.id + 1}), visit_row));
   }
 
+  void PutTreeField(const CollectionHead& head, std::string_view name,
+                    std::optional<std::string_view> value) override {
+    // The value has been paid for, as a page that was read or as the command's input.
+    constexpr uint64_t kBytesPerRow = 128;
+    if (IsExhausted()) return;
+    scope_.budget.Spend(kBytesPerRow);
+    if (!value.has_value()) return scope_.rows.Delete(FieldRowKey(head.id, name));
+    scope_.rows.Put(FieldRowKey(head.id, name), EncodeFieldRow(*value));
+  }
+
+  void DropPages(const CollectionHead& head, const redis::DroppedPages& dropped) override {
+    keys_.QueueForReaper(EncodeDroppedPages({head.id, dropped}));
+  }
+
+  void NoteDamage() override {
+    if (!IsExhausted())
+      status_.Update(absl::DataLossError("a page of a collection is missing or malformed"));
+  }
+
+  uint64_t NextRandom() override {
+    if (!random_.has_value()) random_.emplace(Random(scope_.revision).Next() + scope_.unix_ms);
+    return random_->Next();
+  }
+
   int64_t unix_ms() const override { return static_cast<int64_t>(scope_.unix_ms); }
   size_t max_value_bytes() const override { return scope_.limits.max_value_bytes; }
   bool KeepsLeaseWithTtl() const override {
     return scope_.cluster_version >= kVersionWithKeepTtlLeases;
   }
   uint64_t bytes_handled() const override { return scope_.budget.spent() - spent_before_; }
+  void Spend(uint64_t bytes) override { scope_.budget.Spend(bytes); }
 
  private:
   template <typename T>
@@ -163,6 +175,7 @@ class ShardStore final : public redis::Store {
   KeyRows keys_;
   const uint64_t stood_ms_max_;
   const uint64_t spent_before_ = scope_.budget.spent();
+  std::optional<Random> random_;
   absl::Status status_;
 };
 

@@ -108,6 +108,7 @@ class KvStateMachine final : public StateMachine {
     Scope scope;
     uint32_t position;           // of the command in its entry
     Session* session = nullptr;  // for Role::kOnSession
+    uint32_t keyspace = 0;
   };
   absl::StatusOr<CommandResult> ApplyToShard(const Operation& operation, const Context& context);
   CommandResult Run(const OpenSession& open, const Context& context);
@@ -125,7 +126,8 @@ class KvStateMachine final : public StateMachine {
   CommandResult Run(const DropView& drop, const Context&);
   template <TxnStep T>
   absl::StatusOr<CommandResult> Run(const T& step, const Context& context) {
-    return txns_.Apply(step, ScopeOf(0, applied_.revision, context.scope), context.position);
+    return txns_.Apply(step, ScopeOf(context.keyspace, applied_.revision, context.scope),
+                       context.position);
   }
 
   AppliedState applied_;
@@ -291,7 +293,9 @@ absl::StatusOr<CommandResult> KvStateMachine::ApplyCommand(const Command& comman
   if (role == Role::kOpenSession && FirstKeyOf(command) != nullptr && !Owns(command)) {
     return CommandResult{.code = ResultCode::kWrongShard};
   }
-  if (role != Role::kData) return ApplyToShard(command.operation, {scope, position});
+  if (role != Role::kData)
+    return ApplyToShard(command.operation,
+                        {.scope = scope, .position = position, .keyspace = command.keyspace});
   if (budget_.IsSpent()) return CommandResult{.code = ResultCode::kEntryFull};
   if (!Owns(command)) return CommandResult{.code = ResultCode::kWrongShard};
   return ApplyToKeys(command, scope);
@@ -446,12 +450,17 @@ absl::StatusOr<CommandResult> KvStateMachine::Run(const Reap& reap, const Contex
 
 absl::StatusOr<CommandResult> KvStateMachine::Run(const RestorePage& page, const Context& context) {
   if (budget_.IsSpent()) return CommandResult{.code = ResultCode::kEntryFull};
+  if (cluster_version_ < 4 && NeedsVersion4(page, applied_.limits)) {
+    return CommandResult{
+        .code = ResultCode::kCompareFailed,
+        .value = "the backup needs cluster version 4; run flotilla cluster upgrade"};
+  }
   if (cluster_version_ < 3 && NeedsVersion3(page)) {
     return CommandResult{
         .code = ResultCode::kCompareFailed,
         .value = "the backup needs cluster version 3; run flotilla cluster upgrade"};
   }
-  const CommandScope scope = ScopeOf(0, applied_.revision, context.scope);
+  const CommandScope scope = ScopeOf(context.keyspace, applied_.revision, context.scope);
   absl::StatusOr<CommandResult> result =
       ApplyRestorePage(page, context.position, scope, applied_, sessions_);
   // Restored rows are not recorded, so watches must list them.

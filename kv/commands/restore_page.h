@@ -39,7 +39,7 @@ struct RestorePage {
   };
   struct Key {
     std::string key;
-    std::string value;  // of a collection: its head and roots
+    std::string value;  // of a collection: its head and root
     uint64_t version = 0;
     uint64_t created_version = 0;
     uint64_t expire_unix_ms = 0;
@@ -80,6 +80,7 @@ struct RestorePage {
   std::vector<Field> fields;
   std::vector<Key> keys;
   std::vector<Session> sessions;
+  uint32_t database = 0;  // of `keys`; the log has it as Command::keyspace
 
   static constexpr std::string_view kName = "restore_page";
   static constexpr Role kRole = Role::kInternal;
@@ -94,6 +95,8 @@ struct RestorePage {
     codec(self.epoch, self.revision, self.fields, self.keys, self.sessions);
   }
   void Validate(Validator& check) const;  // in kv/restore/, because it decodes rows
+  static constexpr uint32_t kNewestVersion = 4;
+  uint32_t VersionNeeded() const;
 };
 
 // The page without a command around it, as the command-line tool sends it.

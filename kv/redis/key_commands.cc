@@ -1,7 +1,12 @@
 // Commands on keys of any type.
+#include <map>
+#include <string>
+#include <utility>
+
 #include "kv/redis/arguments.h"
 #include "kv/redis/commands.h"
 #include "kv/redis/lifetimes.h"
+#include "kv/redis/tree_pages.h"
 
 namespace flotilla::kv::redis {
 
@@ -42,6 +47,55 @@ Reply Rename(const Request& request) {
   item->created_version = 0;
   request.store.Write(target, *item);
   return only_new ? Count(1) : kOk;
+}
+
+CollectionHead CopyOfHash(const CollectionHead& source, Store& store) {
+  std::multimap<uint64_t, std::pair<std::string, std::string>> in_order;
+  store.WalkFields(source, 0, [&in_order](const Field& field) {
+    in_order.emplace(field.order, std::pair(field.name, field.value));
+    return true;
+  });
+  CollectionHead copy = store.NewCollection();
+  for (const auto& [order, field] : in_order) store.WriteField(copy, field.first, field.second);
+  return copy;
+}
+
+// The pages keep their numbers, so the root stays valid.
+CollectionHead CopyOfTree(const Item& source, Store& store) {
+  CollectionHead copy = *source.collection;
+  copy.id = store.NewCollection().id;
+  const auto find = [&](std::string_view name) {
+    return store.FindField(*source.collection, name);
+  };
+  const auto put = [&](std::string_view name, std::string_view value) {
+    store.PutTreeField(copy, name, value);
+  };
+  if (!ForEachTreeField(copy, source.value, find, put)) store.NoteDamage();
+  return copy;
+}
+
+Reply CopyKey(const Request& request) {
+  constexpr uint64_t kCopiedBytesMax = 32 << 20;
+  const Words& words = request.words;
+  for (size_t i = 3; i < words.size(); ++i) {
+    if (Is(words[i], "replace")) continue;
+    if (!Is(words[i], "db") || i + 1 == words.size()) return kSyntaxError;
+    if (!ParseDecimal(words[i + 1]).has_value()) return kNotAnInteger;
+    return Error("ERR Copying to another database is not allowed in cluster mode");
+  }
+  if (words[1] == words[2]) return Error("ERR source and destination objects are the same");
+  std::optional<Item> item = request.store.Find(words[1]);
+  const bool replaces = words.size() > 3;
+  if (!item.has_value() || (!replaces && request.store.Find(words[2]).has_value())) return Count(0);
+  if (item->collection.has_value()) {
+    if (item->collection->bytes > kCopiedBytesMax)
+      return Error("ERR COPY takes a collection of at most 32 MiB");
+    item->collection = IsTreeType(item->type()) ? CopyOfTree(*item, request.store)
+                                                : CopyOfHash(*item->collection, request.store);
+  }
+  item->created_version = 0;
+  request.store.Write(words[2], *item);
+  return Count(1);
 }
 
 struct ExpireConditions {
@@ -122,6 +176,7 @@ constexpr Command kKeyCommands[] = {
     {"type", 2, Type},
     {"rename", 3, Rename, kGrows, Keys::kAll},
     {"renamenx", 3, Rename, kGrows, Keys::kAll},
+    {"copy", -3, CopyKey, kGrows | kSinceVersion4, Keys::kCopy},
     {"expire", -3, Expire, kSetsExpiry},
     {"pexpire", -3, Expire, kSetsExpiry},
     {"expireat", -3, Expire, kSetsExpiry},

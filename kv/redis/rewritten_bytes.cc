@@ -6,6 +6,7 @@
 #include <string_view>
 
 #include "base/decimal.h"
+#include "kv/redis/arguments.h"
 #include "kv/redis/commands.h"
 #include "sharding/slot.h"
 
@@ -22,6 +23,13 @@ const Command* CommandThatSetsExpiry(const Words& words) {
 bool IsReadCommand(const Words& words) {
   const Command* const command = words.size() < 2 ? nullptr : FindCommand(words[0]);
   return command != nullptr && !command->Has(kWrites);
+}
+
+// For a move between lists, returns the read of the element that it would write again.
+std::optional<Words> ReadOfMovedElement(const Words& words) {
+  if (words.size() > 1 && words[0].ends_with("rpoplpush")) return Words{"lindex", words[1], "-1"};
+  if (words.size() < 4 || !words[0].ends_with("lmove")) return std::nullopt;
+  return Words{"lindex", words[1], Is(words[3], "left") ? "0" : "-1"};
 }
 
 // Returns nullopt for a reply that is no integer.
@@ -63,6 +71,8 @@ class TrialStore final : public Store {
   }
   void WriteField(CollectionHead&, std::string_view, std::string_view) override {}
   void EraseField(CollectionHead&, std::string_view) override {}
+  void PutTreeField(const CollectionHead&, std::string_view,
+                    std::optional<std::string_view>) override {}
   void WalkFields(const CollectionHead&, uint64_t, absl::FunctionRef<bool(const Field&)>) override {
   }
 
@@ -88,8 +98,11 @@ std::vector<Call> RewritesBySlot(const Call& call) {
   std::vector<Call> calls;
   std::map<sharding::Slot, size_t> positions;
   for (const Words& words : call.commands) {
-    if (CommandThatSetsExpiry(words) == nullptr && !IsReadCommand(words)) continue;
-    const auto [position, is_new] = positions.emplace(sharding::SlotOf(words[1]), calls.size());
+    if (CommandThatSetsExpiry(words) == nullptr && !IsReadCommand(words) &&
+        !ReadOfMovedElement(words))
+      continue;
+    const auto [position, is_new] =
+        positions.emplace(sharding::SlotOf(RoutingKeyOf(words)), calls.size());
     if (is_new) calls.push_back({.is_transaction = call.is_transaction, .resp3 = call.resp3});
     calls[position->second].commands.push_back(words);
   }
@@ -108,6 +121,7 @@ ReadCall TrialReadFor(const Call& call, uint64_t unix_ms) {
   }
   for (const Words& words : call.commands) {
     if (IsReadCommand(words)) read.call.commands.push_back(words);
+    if (const auto moved = ReadOfMovedElement(words)) read.call.commands.push_back(*moved);
   }
   return read;
 }

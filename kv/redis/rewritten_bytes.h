@@ -15,10 +15,11 @@
 
 namespace flotilla::kv::redis {
 
-// Returns the commands that read or set an expiry, as one call for each slot.
+// Returns the commands that read, set an expiry or move an element, as one call for each slot.
 std::vector<Call> RewritesBySlot(const Call& call);
 
-// Asks about the keys whose expiry the call sets, and repeats its reads.
+// Asks about the keys whose expiry the call sets and the elements that it moves, and repeats its
+// reads.
 ReadCall TrialReadFor(const Call& call, uint64_t unix_ms);
 
 // A new expiry is stored with the key's value, and the reply to a read in the session. Returns how

@@ -7,6 +7,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "absl/functional/function_ref.h"
 #include "kv/commands/value_type.h"
@@ -14,10 +15,10 @@
 namespace flotilla::kv::redis {
 
 struct CollectionHead {
-  uint64_t id = 0;  // names the rows of its fields, and is never reused
-  uint64_t fields = 0;
-  uint64_t bytes = 0;
-  uint64_t added = 0;  // fields ever
+  uint64_t id = 0;      // names the rows of its fields, and is never reused
+  uint64_t fields = 0;  // of a tree: its elements
+  uint64_t bytes = 0;   // of its rows; an estimate for a tree, and 0 if that has only its root
+  uint64_t added = 0;   // fields ever; of a tree: pages ever
   ValueType type = ValueType::kHash;
 };
 
@@ -29,7 +30,7 @@ struct Lifetime {
 };
 
 struct Item {
-  std::string value;  // of a collection: the roots of its trees, which a hash lacks
+  std::string value;  // of a collection: the root of its tree, which a hash lacks
   std::optional<CollectionHead> collection;
   std::optional<Lifetime> lifetime;
   uint64_t version = 0;
@@ -44,6 +45,12 @@ struct Field {
   std::string_view value;
   uint64_t order = 0;   // in which the fields were added
   uint64_t cursor = 0;  // walks ascend by it; several fields may share one
+};
+
+// Subtrees that a collection no longer refers to.
+struct DroppedPages {
+  std::vector<uint64_t> pages;
+  uint64_t stamp = 0;  // in a sorted set, older rows of the members in these pages go too
 };
 
 // A damaged engine shows as absent keys here. The store remembers the error, and voids the call.
@@ -67,6 +74,14 @@ class Store {
   virtual void WalkFields(const CollectionHead& hash, uint64_t cursor,
                           absl::FunctionRef<bool(const Field&)> visit) = 0;
 
+  // A tree keeps its own counts, so this writes or deletes one of its fields without reading it.
+  virtual void PutTreeField(const CollectionHead& head, std::string_view name,
+                            std::optional<std::string_view> value) = 0;
+  // Has the pages and all below them deleted in the background.
+  virtual void DropPages(const CollectionHead& /*head*/, const DroppedPages& /*dropped*/) {}
+  // A page is missing or malformed.
+  virtual void NoteDamage() {}
+
   // In a write, all replicas draw the same numbers.
   virtual uint64_t NextRandom() = 0;
   virtual int64_t unix_ms() const = 0;
@@ -75,6 +90,8 @@ class Store {
   virtual bool KeepsLeaseWithTtl() const { return true; }
   // Counts what this call has read and written so far.
   virtual uint64_t bytes_handled() const = 0;
+  // Adds work that reads and writes no rows.
+  virtual void Spend(uint64_t /*bytes*/) {}
 };
 
 }  // namespace flotilla::kv::redis

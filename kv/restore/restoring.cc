@@ -5,8 +5,8 @@
 #include <vector>
 
 #include "base/coding.h"
-#include "base/crc32c.h"
 #include "base/status_macros.h"
+#include "kv/redis/tree_pages.h"
 #include "kv/rows/key_rows.h"
 #include "kv/rows/rows.h"
 
@@ -25,7 +25,7 @@ absl::StatusOr<bool> HasKeys(const CommandScope& scope) {
   FLOTILLA_ASSIGN_OR_RETURN(const bool has_hashes,
                             scope.rows.HasAny(scope.engine, OwnerRowKey(0), OwnerRowsEnd()));
   if (has_hashes) return true;
-  return scope.rows.HasAny(scope.engine, DataRowKey(0, ""), DataRowsEnd(0));
+  return scope.rows.HasAny(scope.engine, DataRowKey(0, ""), DataRowsEnd(kDatabaseCount - 1));
 }
 
 // A key ends at the same wall time as it would have in the old cluster.
@@ -47,7 +47,7 @@ absl::Status PutKey(const RestorePage::Key& key, const CommandScope& scope) {
 absl::Status PutRows(const RestorePage& page, uint32_t position, const CommandScope& scope,
                      Sessions& sessions) {
   for (const RestorePage::Field& field : page.fields) {
-    scope.rows.Put(FieldRowKey({field.hash, Crc32c(field.name), field.name}), field.row);
+    scope.rows.Put(FieldRowKey(field.hash, field.name), field.row);
   }
   for (const RestorePage::Key& key : page.keys) FLOTILLA_RETURN_IF_ERROR(PutKey(key, scope));
   // A restarted replica orders the sessions of one command by token, and eviction follows that.
@@ -99,6 +99,15 @@ absl::StatusOr<CommandResult> ApplyRestoreStep(const RestorePage& page, uint32_t
   return CommandResult{};
 }
 
+bool HasValidHead(const RestorePage::Key& key) {
+  std::string_view root;
+  const absl::StatusOr<redis::CollectionHead> head = DecodeCollectionHead(key.value, &root);
+  if (!head.ok() || head->type != key.type) return false;
+  std::vector<uint64_t> pages;
+  return !IsTreeType(key.type) ||
+         redis::ExpandPage(0, redis::DecodeTreeRoot(root).page, pages, [](std::string_view) {});
+}
+
 }  // namespace
 
 // A row that cannot be read back would stop every replica, so a page is checked to the last byte.
@@ -109,14 +118,14 @@ void RestorePage::Validate(Validator& check) const {
     check.Key(key.key);
     if (!key.is_collection()) check.Limit("a value", key.value.size(), max_value_bytes);
     check.Require(key.created_version != 0 && key.created_version <= key.version &&
-                      (!key.is_collection() || DecodeCollectionHead(key.value).ok()),
+                      (!key.is_collection() || HasValidHead(key)),
                   "a malformed key in a restore");
   }
   for (const Field& field : fields) {
     Decoder row(field.row);
     row.Varint();
     check.Require(row.ok(), "a malformed field in a restore");
-    check.Limit("a value", row.rest().size(), max_value_bytes);
+    check.Limit("a value", row.rest().size(), max_value_bytes + redis::kTreeFieldExtraBytes);
   }
   for (const Session& session : sessions) {
     const absl::StatusOr<std::vector<StoredAnswer>> answers = ListAnswers(session.answers);
@@ -127,6 +136,18 @@ void RestorePage::Validate(Validator& check) const {
                       std::ranges::all_of(*answers, is_whole),
                   "a malformed session in a restore");
   }
+}
+
+bool NeedsVersion4(const RestorePage& page, const Limits& limits) {
+  const auto is_long = [&limits](const RestorePage::Field& field) {
+    return DecodeFieldRow(field.row).value.size() > limits.max_value_bytes;
+  };
+  return page.VersionNeeded() >= kVersionWithCollections ||
+         std::ranges::any_of(page.fields, is_long);
+}
+
+uint32_t RestorePage::VersionNeeded() const {
+  return std::ranges::any_of(keys, IsTreeType, &Key::type) ? kVersionWithCollections : 1;
 }
 
 bool NeedsVersion3(const RestorePage& page) {

@@ -22,6 +22,8 @@ absl::StatusOr<CommandResult> ApplyRestorePage(const RestorePage& page, uint32_t
 // Whether a session of the page holds an answer that release 0.2.0 cannot read. That release
 // applies such a page as invalid, so all replicas must refuse it below cluster version 3.
 bool NeedsVersion3(const RestorePage& page);
+// The same for the key of a tree, or a field that is too long for a hash.
+bool NeedsVersion4(const RestorePage& page, const Limits& limits);
 
 }  // namespace flotilla::kv
 

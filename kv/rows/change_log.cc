@@ -178,6 +178,7 @@ std::vector<std::optional<Row>> KeysOfOpenTxns(const AppliedState& as_of, const 
   std::vector<std::optional<Row>> rows;
   size_t bytes = 0;
   for (const auto& part : as_of.txns.parts) {
+    if (part->keyspace != 0) continue;
     // The home applies its part before it answers.
     if (owned.Contains(part->id.home)) continue;
     if (bytes >= kMaxListBytes) {

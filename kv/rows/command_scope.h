@@ -52,6 +52,12 @@ struct CommandScope {
     return scope;
   }
 
+  CommandScope InKeyspace(uint32_t other) const {
+    CommandScope scope = *this;
+    scope.keyspace = other;
+    return scope;
+  }
+
   Expiry ExpiryAfter(uint64_t ttl_ms) const {
     if (ttl_ms == 0) return {};
     // Redis commands and clients hold the time in a signed number.

@@ -84,6 +84,10 @@ std::string DescribeRowKey(std::string_view row_key) {
   if (AreOfOneKind(row_key, SessionRowsBegin())) return "sessions";
   if (AreOfOneKind(row_key, WatermarkRowKey({}))) return "session watermarks";
   if (row_key.starts_with(DataRowKey(0, ""))) return "key " + quoted(UserKey(row_key));
+  if (IsRowOfDatabase(row_key)) {
+    return "key " + quoted(UserKey(row_key)) + " of database " +
+           std::to_string(KeyspaceOfRow(row_key));
+  }
   if (row_key.starts_with(DataRowKey(kSystemKeyspace, ""))) {
     return "system key " + quoted(UserKey(row_key));
   }

@@ -156,7 +156,7 @@ absl::Status KeyRows::DiscardExpired(std::string row_key, const DataRow& row) {
 }
 
 void KeyRows::DropHash(uint64_t hash) {
-  rows_.Put(DroppedRowKey(expiry_.dropped_end++), FieldRowKey({.hash = hash}));
+  QueueForReaper(FieldRowKey({.hash = hash}));
   if (expiry_.has_owner_rows) rows_.Delete(OwnerRowKey(hash));
 }
 

@@ -72,6 +72,9 @@ class KeyRows {
   absl::Status DiscardExpired(std::string row_key, const DataRow& row);
   // Queues the fields of a hash for deletion.
   void DropHash(uint64_t hash);
+  void QueueForReaper(std::string row) {
+    rows_.Put(DroppedRowKey(expiry_.dropped_end++), std::move(row));
+  }
   void RecordOwner(uint64_t hash, std::string row_key);
 
  private:

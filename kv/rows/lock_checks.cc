@@ -10,9 +10,9 @@
 namespace flotilla::kv {
 
 LockHolder FindLock(const CommandScope& scope, const KeyUse& use) {
-  if (scope.locks == nullptr || scope.keyspace != 0) return kNoLockHolder;
-  const LockHolder holder = scope.locks->Find(use);
-  const KeptRanges* const watched = scope.recording.ranges;
+  if (scope.locks == nullptr || scope.keyspace == kSystemKeyspace) return kNoLockHolder;
+  const LockHolder holder = scope.locks->Find(scope.keyspace, use);
+  const KeptRanges* const watched = scope.keyspace == 0 ? scope.recording.ranges : nullptr;
   if (holder != kNoLockHolder || watched == nullptr || use.access == Access::kRead) return holder;
   if (use.range_end == nullptr && !watched->Covers(use.key)) return kNoLockHolder;
   const std::optional<sharding::Slot> slot = use.Slot();

@@ -1,5 +1,6 @@
 #include "kv/rows/reaper.h"
 
+#include <algorithm>
 #include <limits>
 #include <optional>
 #include <string>
@@ -10,6 +11,7 @@
 #include "base/status_macros.h"
 #include "kv/cluster_version.h"
 #include "kv/lock_table.h"
+#include "kv/redis/tree_pages.h"
 #include "kv/rows/key_rows.h"
 #include "kv/rows/leases.h"
 #include "kv/rows/lock_checks.h"
@@ -23,12 +25,14 @@ namespace {
 constexpr DeadlineIndex kDeadlineIndexes[] = {DeadlineIndex::kLeases, DeadlineIndex::kKeys};
 
 LockHolder LockOnRow(const CommandScope& scope, std::string_view row_key) {
-  if (scope.locks == nullptr || row_key >= DataRowsEnd(0)) return kNoLockHolder;
+  if (scope.locks == nullptr || !IsRowOfDatabase(row_key)) return kNoLockHolder;
+  const uint32_t keyspace = KeyspaceOfRow(row_key);
   const std::string key(UserKey(row_key));
   const KeyUse use{Access::kWrite, key};
   // Like a write, an EXPIRE must not overtake the events of a transaction in its slot.
-  return scope.cluster_version < kVersionWithRecordedIntents ? scope.locks->Find(use)
-                                                             : FindLock(scope, use);
+  return scope.cluster_version < kVersionWithRecordedIntents
+             ? scope.locks->Find(keyspace, use)
+             : FindLock(scope.InKeyspace(keyspace), use);
 }
 
 // The keys of a stuck transaction stay at the front of the index, where they would use up every
@@ -97,12 +101,46 @@ absl::Status ReapIndex(const CommandScope& scope, DeadlineIndex index, uint32_t 
   return absl::OkStatus();
 }
 
-// Works on the hash that was dropped first.
-absl::Status ReapFields(const CommandScope& scope, uint32_t& rows_left) {
-  const std::string dropped_key = DroppedRowKey(scope.expiry.dropped_begin);
-  FLOTILLA_ASSIGN_OR_RETURN(const std::optional<std::string> from, scope.rows.Get(dropped_key));
-  if (!from.has_value() || from->empty())
-    return absl::DataLossError("the row of a dropped hash is missing");
+// What is left to do for a row of the reaper's queue, as its new value.
+using Remainder = absl::StatusOr<std::optional<std::string>>;
+
+absl::Status ReapMemberRow(const CommandScope& scope, const DroppedPagesRow& row,
+                           std::string_view element) {
+  std::string key = FieldRowKey(row.collection, redis::MemberFieldOf(element));
+  FLOTILLA_ASSIGN_OR_RETURN(const std::optional<std::string> member, scope.rows.Get(key));
+  if (!member.has_value()) return absl::OkStatus();
+  const uint64_t stamp = redis::DecodeMemberRow(DecodeFieldRow(*member).value).stamp;
+  if (stamp < row.dropped.stamp) scope.rows.Delete(std::move(key));
+  return absl::OkStatus();
+}
+
+// No command refers to these pages any more, so the collection's head and its lock do not matter.
+Remainder ReapPages(const CommandScope& scope, DroppedPagesRow row, uint32_t& rows_left) {
+  std::vector<uint64_t>& pages = row.dropped.pages;
+  while (!pages.empty()) {
+    if (rows_left == 0 || scope.budget.IsSpent()) return EncodeDroppedPages(row);
+    --rows_left;
+    const uint64_t page = pages.back();
+    pages.pop_back();
+    std::string key = FieldRowKey(row.collection, redis::PageField(page));
+    FLOTILLA_ASSIGN_OR_RETURN(const std::optional<std::string> bytes, scope.rows.Get(key));
+    if (!bytes.has_value()) continue;
+    scope.budget.Spend(bytes->size());
+    scope.rows.Delete(std::move(key));
+    absl::Status status;
+    const auto reap_member = [&](std::string_view element) {
+      if (row.dropped.stamp == 0) return;
+      rows_left -= std::min(rows_left, 1U);
+      status.Update(ReapMemberRow(scope, row, element));
+    };
+    if (!redis::ExpandPage(page, DecodeFieldRow(*bytes).value, pages, reap_member))
+      return absl::DataLossError("a dropped page is malformed");
+    FLOTILLA_RETURN_IF_ERROR(status);
+  }
+  return std::nullopt;
+}
+
+Remainder ReapFields(const CommandScope& scope, const std::string& from, uint32_t& rows_left) {
   std::vector<std::string> fields;
   std::optional<std::string> next;
   const auto visit = [&](std::string_view row_key, std::string_view value) {
@@ -116,9 +154,21 @@ absl::Status ReapFields(const CommandScope& scope, uint32_t& rows_left) {
     return true;
   };
   FLOTILLA_RETURN_IF_ERROR(scope.rows.Walk(
-      scope.engine, *from, FieldRowKey({.hash = DecodeFieldRowKey(*from).hash + 1}), visit));
+      scope.engine, from, FieldRowKey({.hash = DecodeFieldRowKey(from).hash + 1}), visit));
   scope.budget.SpendOnWalk();
   for (std::string& row_key : fields) scope.rows.Delete(std::move(row_key));
+  return next;
+}
+
+absl::Status ReapFirstDropped(const CommandScope& scope, uint32_t& rows_left) {
+  const std::string dropped_key = DroppedRowKey(scope.expiry.dropped_begin);
+  FLOTILLA_ASSIGN_OR_RETURN(const std::optional<std::string> row, scope.rows.Get(dropped_key));
+  std::optional<DroppedPagesRow> pages = DecodeDroppedPages(row.value_or(""));
+  if (!pages.has_value() && (row < FieldRowsPrefix(0) || row >= DroppedRowKey(0)))
+    return absl::DataLossError("the row of a dropped collection is missing or malformed");
+  FLOTILLA_ASSIGN_OR_RETURN(std::optional<std::string> next,
+                            pages.has_value() ? ReapPages(scope, *std::move(pages), rows_left)
+                                              : ReapFields(scope, *row, rows_left));
   if (next.has_value()) {
     scope.rows.Put(dropped_key, *std::move(next));
   } else {
@@ -134,7 +184,7 @@ absl::Status ReapRows(const CommandScope& scope, uint32_t rows) {
   for (const DeadlineIndex index : kDeadlineIndexes)
     FLOTILLA_RETURN_IF_ERROR(ReapIndex(scope, index, rows));
   while (scope.expiry.HasDroppedFields() && rows > 0 && !scope.budget.IsSpent()) {
-    FLOTILLA_RETURN_IF_ERROR(ReapFields(scope, rows));
+    FLOTILLA_RETURN_IF_ERROR(ReapFirstDropped(scope, rows));
   }
   return absl::OkStatus();
 }

@@ -5,6 +5,8 @@
 
 #include "base/check.h"
 #include "base/coding.h"
+#include "base/crc32c.h"
+#include "base/field_codec.h"
 #include "base/status_macros.h"
 #include "kv/formats.h"
 
@@ -67,6 +69,18 @@ std::string AllDataRowsEnd() { return std::string(1, kDataPrefix + 1); }
 std::string_view UserKey(std::string_view row_key) {
   FLOTILLA_CHECK(row_key.size() >= kDataPrefixBytes && row_key.front() == kDataPrefix);
   return row_key.substr(kDataPrefixBytes);
+}
+
+uint32_t KeyspaceOfRow(std::string_view row_key) {
+  uint32_t keyspace = 0;
+  for (const char byte : row_key.substr(1, sizeof(keyspace)))
+    keyspace = keyspace << 8 | static_cast<uint8_t>(byte);
+  return keyspace;
+}
+
+bool IsRowOfDatabase(std::string_view row_key) {
+  return row_key.size() >= kDataPrefixBytes && row_key.front() == kDataPrefix &&
+         KeyspaceOfRow(row_key) < kDatabaseCount;
 }
 
 std::string EncodeDataRow(const DataRow& row) {
@@ -146,18 +160,18 @@ absl::StatusOr<uint64_t> DecodeDeadlineRow(const DeadlineRowId& id, std::string_
   return deadline_ms;
 }
 
-std::string EncodeCollectionHead(const redis::CollectionHead& head, std::string_view roots) {
+std::string EncodeCollectionHead(const redis::CollectionHead& head, std::string_view root) {
   std::string out;
   for (const uint64_t number : {head.id, head.fields, head.bytes, head.added})
     PutVarint(out, number);
   if (head.type == ValueType::kHash) return out;
   PutFixed8(out, static_cast<uint8_t>(head.type));
-  PutString(out, roots);
+  PutString(out, root);
   return out;
 }
 
 absl::StatusOr<redis::CollectionHead> DecodeCollectionHead(std::string_view bytes,
-                                                           std::string_view* roots) {
+                                                           std::string_view* root) {
   Decoder in(bytes);
   redis::CollectionHead head{
       .id = in.Varint(), .fields = in.Varint(), .bytes = in.Varint(), .added = in.Varint()};
@@ -165,7 +179,7 @@ absl::StatusOr<redis::CollectionHead> DecodeCollectionHead(std::string_view byte
     head.type = static_cast<ValueType>(in.Fixed8());
     if (!IsTreeType(head.type)) in.Fail();
     const std::string_view stored = in.String();
-    if (roots != nullptr) *roots = stored;
+    if (root != nullptr) *root = stored;
   }
   FLOTILLA_RETURN_IF_ERROR(in.Finish("collection row"));
   return head;
@@ -202,10 +216,45 @@ FieldRowId DecodeFieldRowKey(std::string_view row_key) {
   return {.hash = in.Ordered64(), .checksum = in.Ordered64(), .field = in.rest()};
 }
 
+std::string FieldRowKey(uint64_t collection, std::string_view name) {
+  return FieldRowKey({collection, Crc32c(name), name});
+}
+
+std::string EncodeFieldRow(std::string_view value, uint64_t order) {
+  std::string row;
+  PutVarint(row, order);
+  row += value;
+  return row;
+}
+
+redis::Field DecodeFieldRow(std::string_view row) {
+  Decoder in(row);
+  const uint64_t order = in.Varint();
+  return {.value = in.rest(), .order = order};
+}
+
 std::string DroppedRowKey(uint64_t number) {
   std::string out(1, kDroppedPrefix);
   PutOrdered64(out, number);
   return out;
+}
+
+std::string EncodeDroppedPages(const DroppedPagesRow& row) {
+  std::string out;
+  PutFormat(out, Format::kDroppedPagesRow);
+  FieldWriter{out}(row.collection, row.dropped.stamp, row.dropped.pages);
+  return out;
+}
+
+std::optional<DroppedPagesRow> DecodeDroppedPages(std::string_view bytes) {
+  Decoder in(bytes);
+  if (bytes.starts_with(kFieldPrefix) ||
+      !ReadFormat(in, Format::kDroppedPagesRow, "dropped pages").ok())
+    return std::nullopt;
+  DroppedPagesRow row;
+  FieldReader{in}(row.collection, row.dropped.stamp, row.dropped.pages);
+  if (!in.ok() || !in.done()) return std::nullopt;
+  return row;
 }
 
 std::string OwnerRowKey(uint64_t hash) {

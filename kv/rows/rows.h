@@ -11,8 +11,8 @@
 //   0x12 number slot ['k']                    a lease, and the list of its keys (leases.h)
 //   0x13 revision                             a change to a watched key (history_rows.h)
 //   0x14 due-time row-key                     the deadline index of keys
-//   0x15 hash checksum field                  a field of a hash
-//   0x16 number                               where the fields of a dropped hash go on
+//   0x15 hash checksum field                  a field of a hash, or a page of a tree
+//   0x16 number                               what remains of a dropped collection or subtree
 //   0x17 hash                                 the owner row: the key of the hash's data row
 //   0x18 from to                              a range whose changes are recorded (history_rows.h)
 //   0x19 ['u' user]                           what the leases of all users, or of one, take
@@ -63,6 +63,9 @@ std::string AllDataRowsBegin();
 std::string AllDataRowsEnd();
 // The user's key: a view into `row_key`, which must be a data row's.
 std::string_view UserKey(std::string_view row_key);
+uint32_t KeyspaceOfRow(std::string_view row_key);
+// Whether this is the key of a data row outside the system keyspace.
+bool IsRowOfDatabase(std::string_view row_key);
 
 struct DataRow {
   uint64_t version = 0;
@@ -94,10 +97,10 @@ DeadlineRowId DecodeDeadlineRowKey(std::string_view row_key);
 std::string EncodeDeadlineRow(const DeadlineRowId& id, uint64_t deadline_ms);
 absl::StatusOr<uint64_t> DecodeDeadlineRow(const DeadlineRowId& id, std::string_view bytes);
 
-// `roots` is redis::Item::value, which is empty for a hash.
-std::string EncodeCollectionHead(const redis::CollectionHead& head, std::string_view roots = {});
+// `root` is redis::Item::value, which is empty for a hash.
+std::string EncodeCollectionHead(const redis::CollectionHead& head, std::string_view root = {});
 absl::StatusOr<redis::CollectionHead> DecodeCollectionHead(std::string_view bytes,
-                                                           std::string_view* roots = nullptr);
+                                                           std::string_view* root = nullptr);
 // Returns 0 unless the row is that of a collection.
 absl::StatusOr<uint64_t> HashIdOf(const DataRow& row);
 // Returns 0 unless the encoded row is that of a collection.
@@ -113,7 +116,21 @@ std::string FieldRowKey(const FieldRowId& id);
 // The keys of all fields of the hash begin with this.
 std::string FieldRowsPrefix(uint64_t hash);
 FieldRowId DecodeFieldRowKey(std::string_view row_key);
+// Takes the checksum from the name.
+std::string FieldRowKey(uint64_t collection, std::string_view name);
+// A field's row holds its order as a varint, and then its value. Trees leave the order 0.
+std::string EncodeFieldRow(std::string_view value, uint64_t order = 0);
+redis::Field DecodeFieldRow(std::string_view row);
+
+// The reaper's queue. For a whole collection, the row holds the key of its next field.
 std::string DroppedRowKey(uint64_t number);
+struct DroppedPagesRow {
+  uint64_t collection = 0;
+  redis::DroppedPages dropped;
+};
+std::string EncodeDroppedPages(const DroppedPagesRow& row);
+// Returns nullopt for any other row of the queue.
+std::optional<DroppedPagesRow> DecodeDroppedPages(std::string_view bytes);
 
 // All owner rows are in [OwnerRowKey(0), OwnerRowsEnd).
 std::string OwnerRowKey(uint64_t hash);

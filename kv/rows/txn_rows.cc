@@ -52,9 +52,10 @@ void PutTxnRow(const TxnRowKind& kind, uint64_t number, const T& contents, Pendi
   PutFormat(row, kind.format, user);
   FieldWriter{row}(contents);
   if constexpr (std::is_same_v<T, TxnPart>) {
-    if (contents.is_recorded()) {
+    if (contents.is_recorded() || contents.keyspace != 0) {
       FieldWriter{row}(contents.recorded_after, contents.recorded_through);
     }
+    if (contents.keyspace != 0) FieldWriter{row}(contents.keyspace);
   }
   rows.Put(TxnRowKey(kind, number), std::move(row));
 }
@@ -76,6 +77,7 @@ absl::StatusOr<T> GetTxnRow(const TxnRowKind& kind, uint64_t number, const RowSo
   FieldReader{in}(contents);
   if constexpr (std::is_same_v<T, TxnPart>) {
     if (!in.done()) FieldReader{in}(contents.recorded_after, contents.recorded_through);
+    if (!in.done()) FieldReader{in}(contents.keyspace);
   }
   FLOTILLA_RETURN_IF_ERROR(in.Finish(kind.name));
   return contents;

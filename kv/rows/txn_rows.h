@@ -28,7 +28,7 @@ namespace flotilla::kv {
 
 // What a commit does to the row of one field.
 struct FieldIntent {
-  std::string row_key;
+  std::string row_key;               // empty: `row` is a DroppedPagesRow, which the commit queues
   std::optional<std::string> row{};  // nullopt: the field is deleted
 
   static void Fields(auto& self, auto& codec) {
@@ -42,7 +42,7 @@ struct FieldIntent {
 struct Intent {
   std::string key;
   std::optional<std::string> row{};  // an encoded DataRow; nullopt: the key is deleted
-  // Set if that row is a hash.
+  // Set if that row is a collection.
   std::optional<std::vector<FieldIntent>> fields{};
   // The key has a hash now, which a rename gives to another key of its slot.
   bool hands_over_hash = false;

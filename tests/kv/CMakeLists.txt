@@ -3,6 +3,7 @@ flotilla_test(kv
     addressed_commands_test.cc
     cluster_wide_sessions_test.cc
     codec_test.cc
+    collections_test.cc
     definition_test.cc
     digest_test.cc
     metadata_test.cc
@@ -27,6 +28,8 @@ flotilla_test(kv
     shard_fixture.h
     split_test.cc
     state_machine_test.cc
+    tree_check.h
+    tree_test.cc
     two_shards.h
     txn_codecs_test.cc
     txn_commands_test.cc
