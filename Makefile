@@ -46,7 +46,7 @@ check-history:      ## judge any history (FILE=history.jsonl)
 backup-test:        ## back up under load, destroy the cluster, restore it into five nodes
 security-test:      ## TLS, users and limits: check every port, and measure what they cost
 upgrade-test:       ## from each release to this build and back, under load (FROM=last)
-redis-apps-test:    ## locks, caches and rate limiters of Redis libraries, under faults
+redis-apps-test:    ## job queues, locks and caches of Redis libraries, under faults (JOBS=10000)
 migration-test:     ## copy from etcd, Redis and Flotilla under load, and switch (ONLY=etcd)
 recovery:           ## leaders killed, cut off and connected again: how long clients wait
 scale-test:         ## fill, restart, replace a node, split, back up (SIZE_GB=5, ONE_SHARD=1)
@@ -58,7 +58,7 @@ bench:              ## the headline figures beside etcd (ROUNDS=3)
 bench-smoke:        ## a short benchmark beside etcd
 bench-real:         ## large data, many shards and processes, TTLs (ONLY=growth, SCALE=0.05)
 bench-full:         ## every dimension, with pictures; it resumes (ONLY=shards,ycsb)
-bench-redis:        ## commands and scripts, beside one Redis (ROUNDS=3, RUN_S=3, ONLY=lock)
+bench-redis:        ## commands, scripts and queues, beside one Redis (ROUNDS=3, RUN_S=3, ONLY=lock)
 bench-coordination: ## watches, leases and locks, beside etcd (ROUNDS=3)
 bench-txn:          ## transactions beside etcd, and snapshot reads (ONLY=hot, LOAD_S=n)
 bench-shards:       ## a split, a move and idle shards: pause, time, memory (SIZE_MB=1000)

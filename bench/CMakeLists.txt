@@ -62,6 +62,7 @@ flotilla_library(bench_load
   PRIVATE_DEPS
     absl::int128
     absl::strings
+    flotilla::proto_etcd
     flotilla::proto_unary_requests
     gRPC::grpc++
     nlohmann_json::nlohmann_json)

@@ -7,7 +7,7 @@
 #include "base/check.h"
 #include "base/mutex.h"
 #include "bench/load/stream_calls.h"
-#include "bench/load/unary_requests.pb.h"
+#include "etcdserverpb/etcd.pb.h"
 #include "grpcpp/generic/async_generic_service.h"
 #include "grpcpp/security/server_credentials.h"
 #include "grpcpp/server.h"
@@ -40,7 +40,7 @@ class EchoStore final : public Store {
 
  private:
   void Call(Operation operation, Done done) override {
-    wire::Put message;
+    etcdserverpb::Put message;
     message.set_key(std::move(operation.key));
     message.set_value(std::move(operation.value));
     MutexLock lock(mu_);

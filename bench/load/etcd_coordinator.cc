@@ -8,7 +8,7 @@
 #include "bench/load/coordinator.h"
 #include "bench/load/stream_calls.h"
 #include "bench/load/unary_calls.h"
-#include "bench/load/unary_requests.pb.h"
+#include "etcdserverpb/etcd.pb.h"
 
 namespace flotilla::bench {
 
@@ -27,9 +27,9 @@ class EtcdCoordinator final : public Coordinator {
   }
 
   void Watch(WatchSpec spec) override {
-    wire::WatchRequest request;
+    etcdserverpb::WatchRequest request;
     request.mutable_create()->set_key(spec.key);
-    request.mutable_create()->set_end(spec.end);
+    request.mutable_create()->set_range_end(spec.end);
     MutexLock lock(mu_);
     watches_.push_back(std::move(spec));
     // Counted from 1, because 0 would leave the choice to the server.
@@ -39,9 +39,9 @@ class EtcdCoordinator final : public Coordinator {
   }
 
   absl::StatusOr<std::string> Grant(const std::string& /*key*/) override {
-    wire::LeaseGrant request;
+    etcdserverpb::LeaseGrant request;
     request.set_ttl_seconds(kLeaseTtl.count());
-    wire::Lease lease;
+    etcdserverpb::Lease lease;
     std::promise<absl::Status> answered;
     std::future<absl::Status> answer = answered.get_future();
     calls_.Start(
@@ -55,7 +55,7 @@ class EtcdCoordinator final : public Coordinator {
   }
 
   void Renew(const std::string& lease, Store::Done done) override {
-    wire::LeaseKeepAlive request;
+    etcdserverpb::LeaseKeepAlive request;
     request.set_id(std::stoll(lease));
     MutexLock lock(mu_);
     Renewals& renewals = renewals_[next_stream_++ % renewals_.size()];
@@ -65,15 +65,15 @@ class EtcdCoordinator final : public Coordinator {
 
   void LockAndUnlock(const std::string& key, const std::string& lease, OnLocked on_locked,
                      Store::Done done) override {
-    wire::Lock request;
+    etcdserverpb::Lock request;
     request.set_name(key);
     request.set_lease(std::stoll(lease));
-    const auto locked = std::make_shared<wire::Locked>();
+    const auto locked = std::make_shared<etcdserverpb::Locked>();
     auto unlock = [this, locked, on_locked = std::move(on_locked),
                    done = std::move(done)](const absl::Status& status) mutable {
       if (!status.ok()) return done(status);
       on_locked(locked->header().revision());
-      wire::Unlock release;
+      etcdserverpb::Unlock release;
       release.set_key(locked->key());
       calls_.Start("/v3lockpb.Lock/Unlock", release, std::move(done));
     };
@@ -101,7 +101,7 @@ class EtcdCoordinator final : public Coordinator {
   }
 
   void OnRenewed(Renewals& renewals, grpc::ByteBuffer& bytes) {
-    wire::Lease lease;
+    etcdserverpb::Lease lease;
     const bool lives = ParseMessage(bytes, lease) && lease.ttl_seconds() > 0;
     Store::Done done;
     {
@@ -140,7 +140,7 @@ class EtcdCoordinator final : public Coordinator {
   std::vector<Renewals> renewals_;
   std::vector<WatchSpec> watches_;
   size_t next_stream_ = 0;
-  wire::WatchResponse response_;  // reused by the polling thread, which saves allocations
+  etcdserverpb::WatchResponse response_;  // reused by the polling thread, which saves allocations
   UnaryCalls calls_;
   StreamCalls streams_;
 };

@@ -4,6 +4,7 @@
 
 #include "bench/load/unary_calls.h"
 #include "bench/load/unary_requests.pb.h"
+#include "etcdserverpb/etcd.pb.h"
 
 namespace flotilla::bench {
 
@@ -11,7 +12,7 @@ namespace {
 
 using Kind = Operation::Kind;
 
-void Fill(wire::Put& put, std::string key, std::string value) {
+void Fill(etcdserverpb::Put& put, std::string key, std::string value) {
   put.set_key(std::move(key));
   put.set_value(std::move(value));
 }
@@ -45,20 +46,20 @@ class EtcdStore final : public Store {
  private:
   void Call(Operation operation, Done done) override {
     if (operation.kind == Kind::kPut) {
-      wire::Put put;
+      etcdserverpb::Put put;
       Fill(put, std::move(operation.key), std::move(operation.value));
       return calls_.Start("/etcdserverpb.KV/Put", put, std::move(done));
     }
     if (operation.kind == Kind::kBatch) {
-      wire::Txn txn;
+      etcdserverpb::TxnRequest txn;
       for (auto& [key, value] : operation.batch) {
-        Fill(*txn.add_success()->mutable_put(), std::move(key), std::move(value));
+        Fill(*txn.add_steps()->mutable_put(), std::move(key), std::move(value));
       }
       return calls_.Start("/etcdserverpb.KV/Txn", txn, std::move(done));
     }
-    wire::Range range;
+    etcdserverpb::RangeRequest range;
     range.set_key(std::move(operation.key));
-    range.set_end(std::move(operation.scan_end));
+    range.set_range_end(std::move(operation.scan_end));
     calls_.Start("/etcdserverpb.KV/Range", range, std::move(done));
   }
 

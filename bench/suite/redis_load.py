@@ -62,9 +62,14 @@ def redis_version() -> str:
 
 def load(server: Server, test: str, pipeline: int, requests: int) -> Report:
     """Raises RuntimeError if any reply is an error."""
+    return benchmark(server, requests, "-t", test, "-P", str(pipeline))
+
+
+def benchmark(server: Server, requests: int, *arguments: str) -> Report:
+    """`arguments` are further options, which override the usual ones, and then any command."""
     others, before = machine.OtherWork(server.pids), server.cpu_seconds()
-    result = _run([*server.command("redis-benchmark"), *server.options, "--csv", "-t", test,
-                   "-c", str(CLIENTS), "-P", str(pipeline), "-r", str(KEYS), "-n", str(requests)])
+    result = _run([*server.command("redis-benchmark"), *server.options, "--csv",
+                   "-c", str(CLIENTS), "-r", str(KEYS), "-n", str(requests), *arguments])
     return {**report_of(result), "other_work": others.share(),
             "server_cpu_us": 1e6 * (server.cpu_seconds() - before) / requests}
 

@@ -6,7 +6,7 @@ import subprocess
 
 import pytest
 
-from bench.suite import beside_redis, redis_load, redis_scripts
+from bench.suite import beside_redis, redis_collections, redis_load, redis_scripts
 
 
 def round_with(ours: float, theirs: float) -> beside_redis.Round:
@@ -36,6 +36,19 @@ def test_a_script_that_skips_its_work_fails_the_run(
         monkeypatch.setattr(redis_scripts, script, wrong)
         with pytest.raises(RuntimeError, match=complaint):
             beside_redis.SCRIPTS[case](server, 0)
+
+
+def test_a_cost_ratio_compares_the_cpu_time_with_that_of_the_base_case() -> None:
+    reports = {"pop_cost base": {"per_s": 9, "server_cpu_us": 20},
+               "pop_cost": {"per_s": 9, "server_cpu_us": 30}}
+    assert json.loads(beside_redis.last_line([reports])) == {"pop_cost_ratio": 1.5}
+
+
+def test_an_element_that_stays_in_the_queue_fails_the_run(tmp_path: pathlib.Path) -> None:
+    with redis_load.redis(tmp_path) as server:
+        server.ask("lpush", "queue", "extra")
+        with pytest.raises(RuntimeError, match="is 1 instead of 0"):
+            redis_collections.queue(server, 0)
 
 
 def test_an_error_reply_fails_the_run(tmp_path: pathlib.Path) -> None:
