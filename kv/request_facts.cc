@@ -139,6 +139,8 @@ Duration WaitOf(const ReadRequest& read) {
   if (std::holds_alternative<OpenSnapshot>(read.operation)) return OpenSnapshot::kLongestWait;
   // A read that may wait goes to the leader, which has the queues.
   if (std::holds_alternative<ListLockQueues>(read.operation)) return Duration(1);
+  if (const auto* const writes = std::get_if<AwaitWrites>(&read.operation))
+    return std::chrono::milliseconds(writes->wait_ms);
   const auto* const changes = std::get_if<ReadChanges>(&read.operation);
   return std::chrono::milliseconds(changes == nullptr ? 0 : changes->wait_ms);
 }

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "base/limit.h"
+#include "kv/commands/await_writes.h"
 #include "kv/commands/definition.h"
 #include "kv/commands/history_operations.h"
 #include "kv/commands/lease_listings.h"
@@ -125,7 +126,7 @@ struct ScanView {
 
 using ReadOperation =
     ReadVariant<Get, BatchGet, ScanPage, redis::ReadCall, GetLease, ReadChanges, GetTxn,
-                OpenSnapshot, ScanView, redis::CopyKeys, ListLeases, ListLockQueues>;
+                OpenSnapshot, ScanView, redis::CopyKeys, ListLeases, ListLockQueues, AwaitWrites>;
 
 }  // namespace flotilla::kv
 

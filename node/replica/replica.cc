@@ -365,6 +365,7 @@ void Replica::OnApplied(absl::StatusOr<Applier::Applied> applied) {
     for (const uint64_t view : result.views_to_drop) views().Drop(view);
   }
   if (applied->view != nullptr) views().Pin(applied->view, shared_.Now());
+  requests_.reads().recent_writes().Record(applied->written_queues, shared_.applied.index);
   requests_.OnApplied(std::move(applied->results));
   requests_.WakeWaiters(applied->deleted_keys);
   membership_.SettleWaiters();

@@ -1,5 +1,5 @@
 // Reads of changes that wait at a replica until there is one. They hold up no round. Each node has
-// at most one for a shard, because its watches share it.
+// at most two for a shard: one for all its watches, and one for all its blocked Redis clients.
 #ifndef FLOTILLA_NODE_REQUESTS_PARKED_READS_H_
 #define FLOTILLA_NODE_REQUESTS_PARKED_READS_H_
 
@@ -12,20 +12,26 @@
 #include "kv/applied_state.h"
 #include "kv/read.h"
 #include "node/requests/pending_request.h"
+#include "node/requests/recent_writes.h"
 
 namespace flotilla::node {
 
 class ParkedReads {
  public:
   // Whether the read may wait, and the state has no news for it.
-  static bool ShouldWait(const PendingRead& read, const kv::AppliedState& state) {
+  bool ShouldWait(const PendingRead& read, const kv::AppliedState& state) const {
+    const auto owns = [&owned = state.descriptor.slot_range](sharding::SlotRange slots) {
+      return owned.Contains(slots.first) && owned.Contains(slots.last);
+    };
+    if (const auto* const writes = std::get_if<kv::AwaitWrites>(&read.request.read.operation))
+      return !recent_writes_.HasNews(writes->after) && owns(writes->slots);
     const auto* const changes = std::get_if<kv::ReadChanges>(&read.request.read.operation);
     return changes != nullptr && changes->wait_ms > 0 && state.history.newest <= changes->after &&
-           state.descriptor.slot_range.Contains(changes->slots.first) &&
-           state.descriptor.slot_range.Contains(changes->slots.last);
+           owns(changes->slots);
   }
 
   bool empty() const { return parked_.empty(); }
+  RecentWrites& recent_writes() { return recent_writes_; }
 
   void Add(PendingRead read, MonoTime now) {
     const MonoTime until = now + kv::WaitOf(read.request.read);
@@ -47,6 +53,7 @@ class ParkedReads {
 
  private:
   std::vector<std::pair<MonoTime, PendingRead>> parked_;
+  RecentWrites recent_writes_;
 };
 
 }  // namespace flotilla::node

@@ -30,6 +30,20 @@ std::vector<std::string> DeletedKeysOf(const storage::WriteBatch& batch) {
   return keys;
 }
 
+std::vector<kv::KeyDigest> WrittenQueuesOf(const storage::WriteBatch& batch) {
+  using enum kv::ValueType;
+  const std::string prefix = kv::AllDataRowsBegin();
+  std::vector<kv::KeyDigest> keys;
+  for (const auto& [row_key, value] : batch.operations()) {
+    if (!value.has_value() || row_key.front() != prefix.front()) continue;
+    const kv::ValueType type = kv::DecodeDataRow(*value).value_or(kv::DataRow()).type;
+    if (type != kList && type != kSortedSet && type != kStream) continue;
+    const auto key = kv::KeyDigest::Of(kv::KeyspaceOfRow(row_key), kv::UserKey(row_key));
+    if (keys.empty() || keys.back() != key) keys.push_back(key);
+  }
+  return keys;
+}
+
 }  // namespace
 
 Applier::Applier(ShardId shard, ReplicaState state, SequenceSource& sequences, Executor& home,
@@ -120,6 +134,7 @@ Applier::Applied Applier::TakeApplied(Holder& holder) {
   holder.applied.batch_bytes = holder.batch.bytes();
   if (state.expiry.MayHaveHashes() || state.expiry.HasDroppedFields()) {
     holder.applied.fields_written = CountWrittenFields(holder.batch);
+    holder.applied.written_queues = WrittenQueuesOf(holder.batch);
   }
   if (state.expiry.leases > 0) holder.applied.deleted_keys = DeletedKeysOf(holder.batch);
   holder.batch = {};

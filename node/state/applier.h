@@ -80,6 +80,8 @@ class Applier {
     std::vector<raft::Entry> rest;  // did not fit in the batch; apply these next
     // Listed only while the shard has leases, without which nobody waits for a lock.
     std::vector<std::string> deleted_keys;
+    // The lists, sorted sets and streams, on which Redis clients may be blocked.
+    std::vector<kv::KeyDigest> written_queues;
     // Set when the state and the child's draft have both reached a split. The draft is being
     // flushed.
     std::unique_ptr<ChildDraft> draft;

@@ -176,9 +176,13 @@ void RedisEndpoint::Serve(uint64_t id) {
   Connection& connection = found->second;
   if (connection.may_read) Read(connection);
   if (redis::RedisConnection* const protocol = connection.protocol.get()) {
+    if (connection.peer_has_closed || connection.has_read_all) protocol->OnHangUp();
     Write(connection.socket, *protocol, service_.traffic);
-    if (protocol->IsIdle() && (connection.has_read_all || protocol->quits()))
+    if (const std::optional<redis::Reply>& why = protocol->disconnect_reason()) {
+      Drop(connection, *why);
+    } else if (protocol->IsIdle() && (connection.has_read_all || protocol->quits())) {
       BeginToClose(connection, "");
+    }
   }
   if (connection.protocol == nullptr) {
     ShutDownOnceEstablished(connection);
@@ -227,7 +231,7 @@ void RedisEndpoint::Drop(Connection& connection, std::string_view error) {
   }
   if (connection.protocol != nullptr) {
     // Behind a part of a reply, the error would read as data.
-    if (!connection.protocol->output().empty()) error = "";
+    if (!connection.protocol->output().empty() || connection.protocol->quits()) error = "";
     connection.protocol->Abort();
   }
   BeginToClose(connection, error);

@@ -68,13 +68,24 @@ void ReplicaReads::Add(PendingRead read) {
       shared_.applier.views().TakeRenewal(scan->view, shared_.Now())) {
     RenewAtOtherReplicas(shared_, *scan);
   }
-  if (shared_.applier.has_state() && ParkedReads::ShouldWait(read, shared_.applied)) {
+  if (shared_.applier.has_state() && parked_reads_.ShouldWait(read, shared_.applied)) {
     return parked_reads_.Add(std::move(read), shared_.Now());
   }
   Queue(std::move(read));
 }
 
+void ReplicaReads::AnswerFromRecentWrites(PendingRead read) {
+  const auto& asked = std::get<kv::AwaitWrites>(read.request.read.operation);
+  if (!shared_.IsLeader()) return read.Answer({.error = NotLeader(shared_.CurrentRoute())});
+  if (!shared_.applied.descriptor.slot_range.Contains(asked.slots.first))
+    return read.Answer({.error = WrongShard(shared_.CurrentRoute())});
+  recent_writes().EnsureRecording(shared_.applied.index);
+  read.Answer({.result = recent_writes().Read(asked.after, shared_.applied)});
+}
+
 void ReplicaReads::Queue(PendingRead read) {
+  if (std::holds_alternative<kv::AwaitWrites>(read.request.read.operation))
+    return AnswerFromRecentWrites(std::move(read));
   if (read.request.level == ReadLevel::kLinearizable) {
     context_.pacing.read_rounds.OnRequest();
     reads_.Add(std::move(read));
@@ -192,6 +203,8 @@ void ReplicaReads::Tick() {
 void ReplicaReads::OnRoleChange() {
   // The new leader can be asked at once.
   reads_wait_for_tick_ = false;
+  // A follower may skip entries by installing a snapshot.
+  recent_writes() = {};
   ReleaseParked(MonoTime::max());
 }
 

@@ -40,6 +40,7 @@ class ReplicaReads {
   // Whether this replica can serve the read, which is false of a view that it lacks.
   bool HasStateFor(const kv::ReadRequest& read) const;
   PendingReads& pending() { return reads_; }
+  RecentWrites& recent_writes() { return parked_reads_.recent_writes(); }
   size_t size() const { return reads_.size(); }
   bool IsIdle() const {
     return size() == 0 && parked_reads_.empty() && shared_.Now() >= stale_reads_expected_until_;
@@ -47,6 +48,7 @@ class ReplicaReads {
 
  private:
   void Queue(PendingRead read);
+  void AnswerFromRecentWrites(PendingRead read);
   // The index up to which the applied state can answer linearizable reads.
   LogIndex ReadableIndex() const;
   void OnReadsExecuted(uint64_t batch, MonoTime fresh_as_of, Applier::ReadResults results);

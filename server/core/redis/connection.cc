@@ -5,6 +5,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/limit.h"
+#include "server/core/redis/blocking_command.h"
+#include "server/core/redis/channel_commands.h"
 #include "server/core/redis/login.h"
 #include "server/core/redis/script_commands.h"
 
@@ -24,17 +26,37 @@ bool RunsAtOnceInMulti(const std::string& name) {
          name == "quit" || name == "reset";
 }
 
+void BeginBlocking(Client& client, const Words& words, ReplyTo done) {
+  client.service.blocked.Begin(client, words, std::move(done));
+}
+constexpr NodeCommand kBlockingCommand = {"blocking", -3, nullptr, BeginBlocking};
+
+// Each key of a blocking command takes a read, and a place in a queue.
+size_t MemoryToBlock(const Words& words) {
+  const kv::redis::KeyIndexes keys = kv::redis::FindCommand(words[0])->KeysIn(words);
+  return (keys.end - keys.first) * kCallBytes + BytesOf(words);
+}
+
 bool NeedsNoLogin(const std::string& name) {
   return name == "auth" || name == "hello" || name == "quit" || name == "reset";
 }
 
-constexpr const char* kOtherDatabase =
-    "-ERR this connection asked for a database that does not exist; send SELECT 0 to write to "
-    "database 0, or see flotilla copy --help to move data in\r\n";
+constexpr const char* kNoDatabaseSelected =
+    "-ERR the last SELECT has failed; select a database from 0 to 15\r\n";
 
-bool MayWriteToSelectedDatabase(const Lookup& found, const std::string& name) {
-  if (found.on_keys != nullptr) return found.on_keys->Has(kv::redis::kWrites);
-  return name == "flushdb" || name == "eval" || name == "evalsha";
+bool NeedsDatabase(const Lookup& found, const std::string& name) {
+  return found.on_keys != nullptr || name == "watch" || name == "script" ||
+         name.starts_with("eval") ||
+         std::ranges::count(KeyspaceCommands(), name, &NodeCommand::name) > 0;
+}
+
+// COPY refuses the option DB, because a shard cannot tell whether it names another database.
+void RemoveOwnDatabase(Words& copy, uint32_t database) {
+  const auto option =
+      std::adjacent_find(copy.begin() + 3, copy.end(), [&](const auto& name, const auto& value) {
+        return Is(name, "db") && value == std::to_string(database);
+      });
+  if (option != copy.end()) copy.erase(option, option + 2);
 }
 
 }  // namespace
@@ -50,9 +72,14 @@ RedisConnection::RedisConnection(Service& service, std::string address, Task on_
       input_(service.input, InputShare::kLoggedIn),
       account_(service.gateway.budget()) {
   service.clients[client_.id] = &client_;
+  client_.subscriber.push = [this](std::string_view bytes) { return Push(bytes); };
+  client_.subscriber.disconnect = [this](std::string_view why) { DisconnectSubscriber(why); };
 }
 
-RedisConnection::~RedisConnection() { client_.service.clients.erase(client_.id); }
+RedisConnection::~RedisConnection() {
+  client_.service.subscriptions.RemoveAll(client_);
+  client_.service.clients.erase(client_.id);
+}
 
 void RedisConnection::SetCertifiedUser(std::string user, WallTime until) {
   client_.auth = std::make_shared<AuthContext>(
@@ -101,9 +128,12 @@ void RedisConnection::OnSent(size_t bytes) {
 }
 
 std::optional<Reply> RedisConnection::Tick(bool awaits_handshake) {
+  RecheckSubscriber(client_);
+  if (disconnect_reason_.has_value()) return disconnect_reason_;
   seconds_without_login_ = awaits_handshake || NeedsLogin() ? seconds_without_login_ + 1 : 0;
   seconds_unread_ = output_.empty() ? 0 : std::min(seconds_unread_, kStallSeconds) + 1;
-  seconds_silent_ = busy_ ? 0 : std::min(seconds_silent_, kStallSeconds) + 1;
+  const bool is_running = busy_ && !client_.service.blocked.IsBlocked(client_);
+  seconds_silent_ = is_running ? 0 : std::min(seconds_silent_, kStallSeconds) + 1;
   // A password may wait long for its check, which is the node's delay.
   if (seconds_without_login_ > (busy_ ? 2 : 1) * kLoginSeconds) {
     return Error(absl::StrCat(awaits_handshake ? "ERR no valid TLS handshake" : "NOAUTH no login",
@@ -129,7 +159,13 @@ std::optional<Reply> RedisConnection::Tick(bool awaits_handshake) {
   return std::nullopt;
 }
 
+void RedisConnection::OnHangUp() {
+  if (!std::exchange(client_.has_hung_up, true)) client_.service.blocked.OnHangUp(client_);
+}
+
 void RedisConnection::Abort() {
+  client_.service.subscriptions.RemoveAll(client_);
+  OnHangUp();
   client_.quits = true;
   DiscardInput();
   output_.Clear();
@@ -147,8 +183,8 @@ void RedisConnection::DiscardInput() {
 
 void RedisConnection::ProcessInput() {
   if (processing_) return;
-  const bool has_work =
-      next_.has_value() || parser_.buffered() > 0 || !backlog_.empty() || !batch_.empty();
+  const bool has_work = next_.has_value() || parser_.buffered() > 0 || !backlog_.empty() ||
+                        !batch_.empty() || !to_publish_.empty();
   if (has_work && !busy_) {
     processing_ = true;
     client_.service.topology.Refresh();
@@ -175,6 +211,8 @@ bool RedisConnection::Step() {
     next_.reset();
   } else if (!batch_.empty()) {
     batch_.Run(Pause());
+  } else if (!to_publish_.empty()) {
+    PublishGathered();
   } else if (!backlog_.empty()) {
     // One chunk a turn, or a long pipeline would keep the node's thread to itself.
     parser_.Add(backlog_.front());
@@ -190,28 +228,35 @@ bool RedisConnection::Dispatch(Parsed& parsed) {
   client_.CancelReadOnlyIfListed();
   Words& words = parsed.words;
   Lookup found = parsed.error.empty() ? LookUp(words) : Lookup{.error = parsed.error};
+  if (auto refusal = RefuseInSubscribedMode(client_, found)) found = {.error = *std::move(refusal)};
+  if (found.on_keys != nullptr && words[0] == "copy") RemoveOwnDatabase(words, client_.database);
   if (found.error.empty() && (found.on_keys != nullptr || !NeedsNoLogin(words[0]))) {
     std::optional<Reply> refusal = RefuseUnauthenticated(client_);
     if (!refusal.has_value()) refusal = RefuseStatus(client_, words);
     if (refusal.has_value()) {
       found = {.error = *std::move(refusal)};
-    } else if (client_.wants_other_database && MayWriteToSelectedDatabase(found, words[0])) {
-      found = {.error = kOtherDatabase};
+    } else if (client_.database == kNoDatabase && NeedsDatabase(found, words[0])) {
+      found = {.error = kNoDatabaseSelected};
     } else if (!HasMemoryFor(found, parsed)) {
       found = {.error = kNoMemoryForInput};
     }
   }
-  if (found.on_keys != nullptr && !client_.transaction.has_value() &&
-      NeedsJob(*found.on_keys, words)) {
-    found = {.on_node = &CommandAsJob()};
+  if (GatherPublish(found, parsed)) return true;
+  if (!to_publish_.empty()) return false;
+  if (found.on_keys != nullptr && !client_.transaction.has_value()) {
+    if (BlockingCommand::MayBlock(*found.on_keys, words)) {
+      found = {.on_node = &kBlockingCommand};
+    } else if (NeedsJob(*found.on_keys, words)) {
+      found = {.on_node = &CommandAsJob()};
+    }
   }
   if (found.on_keys != nullptr && !client_.transaction.has_value()) {
-    if (!batch_.HasRoomFor(words)) return false;
+    if (!batch_.Accepts(*found.on_keys, words)) return false;
     batch_.Add(*found.on_keys, std::move(words));
   } else if (const auto slot = found.on_node != nullptr && !client_.transaction.has_value()
                                    ? SlotOfScript(words)
                                    : std::nullopt) {
-    if (!batch_.HasRoomFor(words)) return false;
+    if (!batch_.AcceptsScript(*slot, words)) return false;
     batch_.AddScript(*slot, words);
   } else if (!batch_.empty()) {
     return false;
@@ -235,6 +280,8 @@ bool RedisConnection::HasMemoryFor(const Lookup& found, const Parsed& parsed) co
     const size_t uncounted = std::min(parsed.memory, kLittleInput);
     return uncounted <= free || TransactionBytes() + parsed.memory <= kLittleInput;
   }
+  if (found.on_keys != nullptr && found.on_keys->Has(kv::redis::kBlocks))
+    return MemoryToBlock(parsed.words) <= std::max(kUncountedInput, free);
   return found.on_keys == nullptr ||
          batch_.call_memory() + PipelineBatch::CallMemoryOf(*found.on_keys, parsed.words) <=
              std::max(kUncountedInput, free);
@@ -279,11 +326,52 @@ void RedisConnection::Begin(const NodeCommand& command, const Parsed& parsed) {
   const bool is_exec = command.name == "exec";
   const bool writes = is_exec || (IsScriptStep(command) && !command.name.ends_with("_ro"));
   running_bytes_ = parsed.memory + (is_exec ? TransactionBytes() : 0);
-  command.begin(client_, parsed.words, [this, writes, resume = Pause()](Reply reply) mutable {
-    running_bytes_ = 0;
-    AppendReply(WithinBudget(client_, std::move(reply), writes));
-    resume();
-  });
+  // An element that has been popped is never replaced by an error.
+  const bool blocks = &command == &kBlockingCommand;
+  if (blocks) running_bytes_ += MemoryToBlock(parsed.words);
+  command.begin(client_, parsed.words,
+                [this, writes, blocks, resume = Pause()](Reply reply) mutable {
+                  running_bytes_ = 0;
+                  if (!blocks) reply = WithinBudget(client_, std::move(reply), writes);
+                  AppendReply(reply);
+                  resume();
+                });
+}
+
+bool RedisConnection::GatherPublish(const Lookup& found, Parsed& parsed) {
+  if (found.on_node == nullptr || !IsPublish(parsed.words) || client_.transaction.has_value())
+    return false;
+  const bool is_alone = to_publish_.empty() && parser_.buffered() == 0;
+  if (is_alone || !batch_.empty() || running_bytes_ + parsed.memory > kReadAheadBytes ||
+      !RefusePublish(client_, parsed.words).ok()) {
+    return false;
+  }
+  running_bytes_ += parsed.memory;
+  to_publish_.push_back(std::move(parsed.words));
+  return true;
+}
+
+void RedisConnection::PublishGathered() {
+  Publish(client_, std::exchange(to_publish_, {}),
+          [this, resume = Pause()](const std::vector<Reply>& replies) mutable {
+            running_bytes_ = 0;
+            for (const Reply& reply : replies) AppendReply(reply);
+            resume();
+          });
+}
+
+bool RedisConnection::Push(std::string_view bytes) {
+  if (output_.size() + bytes.size() > kLittleOutput && bytes.size() > account_.room()) return false;
+  if (output_.empty()) on_progress_();
+  AppendReply(bytes);
+  return true;
+}
+
+void RedisConnection::DisconnectSubscriber(std::string_view why) {
+  client_.service.subscriptions.RemoveAll(client_);
+  client_.quits = true;
+  disconnect_reason_ = Error(std::string("ERR ").append(why));
+  on_progress_();
 }
 
 void RedisConnection::AppendReply(std::string_view reply) {

@@ -17,6 +17,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/limit.h"
 #include "server/core/access/input_budget.h"
@@ -56,6 +57,8 @@ class RedisConnection : public std::enable_shared_from_this<RedisConnection> {
   // The owner calls this once a second. If it returns an error, the client is late with its login,
   // or has stalled on memory that others need. The owner then calls Abort and closes the socket.
   std::optional<Reply> Tick(bool awaits_handshake);
+  // The client has closed its side. Its commands still run, up to the first one that may block.
+  void OnHangUp();
   // Drops the unsent replies and the commands that have not begun.
   void Abort();
 
@@ -63,6 +66,9 @@ class RedisConnection : public std::enable_shared_from_this<RedisConnection> {
   bool IsIdle() const { return !busy_ && output_.empty(); }
   // The owner should close the connection once it is idle.
   bool quits() const { return client_.quits; }
+  // Why a subscriber must be disconnected; Tick returns it too. The owner logs it but does not send
+  // it, because libraries subscribe again only after a broken connection.
+  const std::optional<Reply>& disconnect_reason() const { return disconnect_reason_; }
 
  private:
   // Runs the buffered commands until one must wait.
@@ -77,6 +83,12 @@ class RedisConnection : public std::enable_shared_from_this<RedisConnection> {
   // Pauses the connection until the returned task runs.
   Task Pause();
   void Begin(const NodeCommand& command, const Parsed& parsed);
+  // Consecutive PUBLISH commands of a pipeline share one round trip to the other nodes.
+  bool GatherPublish(const Lookup& found, Parsed& parsed);
+  void PublishGathered();
+  // The two functions of the Subscriber.
+  bool Push(std::string_view bytes);
+  void DisconnectSubscriber(std::string_view why);
   void AppendReply(std::string_view reply);
   // Drops the input that waits, and all that follows.
   void DiscardInput();
@@ -94,6 +106,8 @@ class RedisConnection : public std::enable_shared_from_this<RedisConnection> {
   RequestParser parser_;
   std::optional<Parsed> next_;  // parsed, but not yet dispatched
   PipelineBatch batch_{client_, [this](std::string_view reply) { AppendReply(reply); }};
+  std::vector<Words> to_publish_;
+  std::optional<Reply> disconnect_reason_;
   size_t running_bytes_ = 0;  // the input that the running NodeCommand holds
   bool busy_ = false;         // between Pause and its task
   bool processing_ = false;   // guards against reentry

@@ -290,7 +290,7 @@ class OpenRedisConnection final : public SimRedisConnection, public OpenExchange
       return Serve();
     }
     // Behind a part of a reply, the error would read as data.
-    const bool may_tell = protocol_->output().empty();
+    const bool may_tell = protocol_->output().empty() && !protocol_->quits();
     std::exchange(protocol_, nullptr)->Abort();
     if (!may_tell) return Retire(grpc::Status::OK);
     Emit({.bytes = std::move(error), .done = [this](bool) { Retire(grpc::Status::OK); }});
@@ -298,6 +298,7 @@ class OpenRedisConnection final : public SimRedisConnection, public OpenExchange
 
   void OnClientGone() override {
     is_client_gone_ = true;
+    if (protocol_ != nullptr) protocol_->OnHangUp();
     Serve();
   }
   void Release() override { protocol_.reset(); }
