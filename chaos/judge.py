@@ -19,6 +19,7 @@ from chaos.schedule import Schedule
 from chaos.service import Service
 from chaos.workloads.lock import Lock
 from chaos.workloads.redis_port import Expiry
+from chaos.workloads.redis_queues import Channel, Queue
 from chaos.workloads.redis_transactions import RedisAppend, RedisBank
 from chaos.workloads.transactions import OF_TRANSACTIONS
 from chaos.workloads.watch import Watch
@@ -29,7 +30,7 @@ VERDICTS = ("valid", "void", "unknown", "invalid")
 CHECKED = (0, 1, 3)
 MUST_COMMIT = (*(workload.name for workload in OF_TRANSACTIONS), RedisAppend.name, RedisBank.name)
 # check_history has no rules for these workloads.
-NOT_SEARCHED = (Expiry.name, Watch.name, Lock.name, *MUST_COMMIT)
+NOT_SEARCHED = (Expiry.name, Watch.name, Lock.name, Queue.name, Channel.name, *MUST_COMMIT)
 # Of each workload, in each period of a run.
 SUCCESSES_MIN = 10
 # Not told on the last line.

@@ -25,6 +25,7 @@ from chaos.clients.leases import LeaseClient
 from chaos.clients.library import Library
 from chaos.clients.plain import PlainClient
 from chaos.clients.redis_port import BothPorts, RedisClient
+from chaos.clients.redis_queues import QueueClient
 from chaos.clients.redis_transactions import BesideLibrary, RedisTxnClient
 from chaos.clients.sessions import SessionClient
 from chaos.clients.transactions import TxnClient
@@ -42,6 +43,7 @@ from chaos.service import Service
 from chaos.workloads.collections import ExactlyOnce
 from chaos.workloads.lock import Lock
 from chaos.workloads.redis_port import OF_REDIS_PORT
+from chaos.workloads.redis_queues import OF_REDIS_QUEUES, Queue
 from chaos.workloads.redis_transactions import OF_REDIS_TRANSACTIONS, RedisHotKey
 from chaos.workloads.transactions import OF_TRANSACTIONS
 from chaos.workloads.watch import Watch
@@ -125,6 +127,8 @@ class Run:
             if kind in OF_REDIS_TRANSACTIONS:
                 return BesideLibrary(RedisTxnClient(redis_ports, home, seed, cluster.login),
                                      library)
+            if kind in OF_REDIS_QUEUES:
+                return QueueClient(redis_ports, home, seed, cluster.login)
             return _GRPC_CLIENTS.get(kind, PlainClient)(nodes, home, seed, cluster.login)
 
         names = cluster.names(cluster.machines)
@@ -135,8 +139,11 @@ class Run:
             clients: list[Client] = [client(kind, home), client(kind, None), library]
             if kind in OF_REDIS_PORT:
                 clients[-1] = BothPorts(writer=client(kind, None), reader=library)
-            if kind in OF_REDIS_TRANSACTIONS:
+            if kind in OF_REDIS_TRANSACTIONS + OF_REDIS_QUEUES:
                 clients[-1] = client(kind, None)
+            if kind is Queue:
+                # Three consumers, two of which wait on one node, and two producers.
+                clients += [client(kind, None), client(kind, home)]
             if kind is RedisHotKey:
                 # Scripts share a commit only if several wait on one node.
                 clients += [client(kind, home) for _ in range(3)]

@@ -10,8 +10,9 @@ from __future__ import annotations
 import itertools
 from collections.abc import Callable, Iterator, Mapping, Sequence
 
-from chaos.checkers import (append, bank, counter, exactly_once, expiry, lock, members, monotonic,
-                            phantom, scan, txn_append, txn_bank, values, versions, watch)
+from chaos.checkers import (append, bank, channel, counter, exactly_once, expiry, lock, members,
+                            monotonic, phantom, queues, scan, txn_append, txn_bank, values,
+                            versions, watch)
 from chaos.checkers.finding import Finding
 from chaos.history import Operation
 
@@ -42,6 +43,8 @@ CHECKERS: Mapping[str, tuple[Checker, ...]] = {
     "redis-append": (txn_append.check,),
     "redis-bank": (txn_bank.check,),
     "redis-hot-key": (counter.check, exactly_once.check),
+    "queue": (queues.check,),
+    "channel": (channel.check,),
 }
 
 

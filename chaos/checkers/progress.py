@@ -31,6 +31,7 @@ _GOALS: dict[str, Callable[[Operation], bool]] = {
     "no transaction across slots committed": is_commit,
     "no watch delivered an event": _delivers_events,
     "no lock was acquired": _takes_lock,
+    "no element was dequeued": lambda each: each.f == "dequeue" and each.value is not None,
 }
 
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import dataclasses
+import itertools
 import random
 import socket
 from collections.abc import Callable, Mapping
@@ -15,7 +16,8 @@ from chaos.clusters.login import Login
 _CONNECT_SECONDS_MAX = 1.0
 # A node retries by itself before it gives up. The error that it then sends is to be judged too.
 _ANSWER_SECONDS_MAX = 3 * PATIENCE_SECONDS
-_READS = ("read", "read-settled", "read-list", "snapshot-get")
+_READS = ("read", "read-settled", "read-list", "snapshot-get", "read-queue")
+_CONNECTION_NUMBERS = itertools.count(1)
 
 Words = list[object]
 
@@ -28,6 +30,7 @@ class Connection:
     """Speaks RESP2. After an OSError it must be closed: a late reply could meet the next call."""
 
     def __init__(self, endpoint: str, login: Login | None) -> None:
+        self.number = next(_CONNECTION_NUMBERS)
         host, _, port = endpoint.rpartition(":")
         self._socket = socket.create_connection((host, int(port)), _CONNECT_SECONDS_MAX)
         if login is not None:
@@ -42,7 +45,11 @@ class Connection:
         """Returns the reply to the last command, or raises it if it is an error."""
         self._socket.settimeout(seconds)
         self._socket.sendall(b"".join(map(_encode, commands)))
-        *_, last = (self._reply() for _ in commands)
+        return self.read(len(commands))
+
+    def read(self, replies: int = 1) -> Any:
+        """Like `ask`, for what the node sends without a further command."""
+        *_, last = (self._reply() for _ in range(replies))
         if isinstance(last, ErrorReply):
             raise last
         return last

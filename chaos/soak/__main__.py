@@ -24,7 +24,7 @@ from chaos.soak import control, faults, model, page
 from chaos.soak.cluster import SoakCluster
 from chaos.soak.data import DataSet, WrongCounter
 from chaos.soak.meter import Meter
-from chaos.soak.rounds import Round, check_replicas, meanwhile
+from chaos.soak.rounds import Round, adopt_version_4, check_replicas, meanwhile
 from chaos.soak.state import FILE, State
 
 _ROUND_SECONDS_MAX = 300
@@ -61,6 +61,7 @@ def run_rounds(options: Options, cluster: SoakCluster, state: State) -> None:
     """Ends at the first wrong result, which leaves the nodes' files as evidence."""
     until = time.monotonic() + options.seconds
     data = DataSet(cluster, state.groups, options.folder / "position")
+    adopt_version_4(options.folder, cluster, data, state)
     # Fills a new cluster. In an older one, it completes the write that may have been interrupted.
     data.write(max(state.groups - data.position, 1), 0, threading.Event())
     check_replicas(cluster, data, state)
@@ -68,6 +69,7 @@ def run_rounds(options: Options, cluster: SoakCluster, state: State) -> None:
     before = state.rounds
     while not state.is_invalid and (state.rounds == before or time.monotonic() < until):
         run.say(f"round {state.rounds + 1}, after {state.seconds / 60:.1f} minutes")
+        adopt_version_4(options.folder, cluster, data, state)
         Round(each, cluster, data, state, is_first_of_run=state.rounds == before).carry_out()
         write_down(options.folder, cluster, state)
 

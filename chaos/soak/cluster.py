@@ -5,11 +5,13 @@ from __future__ import annotations
 import contextlib
 import http.client
 import pathlib
+import re
 import shutil
 import signal
 import subprocess
 from collections.abc import Iterable
 
+from chaos.clients.redis_port import Connection, ErrorReply
 from chaos.clusters import processes
 from chaos.clusters.client import Client
 from chaos.clusters.login import Login
@@ -81,6 +83,22 @@ class SoakCluster(NamespaceCluster):
 
     def version(self) -> str:
         return run_command([self._nodes.nodes[SPARED_NODE].program, "--version"]).strip()
+
+    def cluster_version(self) -> int:
+        """The lowest that a node reports; 0 if one does not answer."""
+        gauges = (re.search(r"^flotilla_cluster_version (\d+)", self.metrics(number), re.MULTILINE)
+                  for number in self.machines)
+        return min(int(gauge[1]) if gauge else 0 for gauge in gauges)
+
+    def flush(self, database: int) -> bool:
+        endpoint = self.machines[SPARED_NODE].redis
+        try:
+            with contextlib.closing(Connection(endpoint, self.root)) as port:
+                port.ask(["SELECT", database])
+                port.ask(["FLUSHDB"], seconds=PATIENCE_SECONDS)
+        except (OSError, ErrorReply):
+            return False
+        return True
 
     def install(self, number: int) -> None:
         """Gives a node that is down this run's server."""

@@ -26,6 +26,9 @@ from chaos.soak.model import Difference, Model, Rows, Words
 from chaos.soak.state import replace_file
 
 _CALL_SECONDS = 10
+# By the number of a ValueType: its name, and the command that reads it, without the key.
+_READS = {1: ("hash", "HGETALL"), 2: ("list", "LRANGE", "0", "-1"), 3: ("set", "SMEMBERS"),
+          4: ("zset", "ZRANGE", "0", "-1", "WITHSCORES"), 5: ("stream", "XRANGE", "-", "+")}
 _Result = TypeVar("_Result")
 
 
@@ -126,23 +129,24 @@ def _read_replica(node: Any, shard: int, index: int) -> Iterator[tuple[str, str]
     processes.wait_until(
         lambda: _pipeline(node, "scan", [{"limit": 1, **local}])[0].state.applied_index >= index,
         f"a replica of shard {shard} catches up", PATIENCE_SECONDS, pause=0.1)
-    hashes = collections.defaultdict(list)
+    unread = collections.defaultdict(list)
     for page in node.Scan(api.kv.ScanRequest(**local), timeout=PATIENCE_SECONDS):
         for row in page.rows:
             key = row.key.decode(errors="replace")
             if row.is_hash:
-                hashes[slot_of(key)].append(key)
+                kind, name, *arguments = _READS[row.value_type or 1]
+                unread[slot_of(key)].append((kind, [name, key, *arguments]))
             else:
                 yield model.abridge(key), model.abridge(row.value.decode(errors="replace"))
-    by_slot = iter(hashes.values())
+    by_slot = iter(unread.values())
     while some := list(itertools.islice(by_slot, 32)):
         answers = _pipeline(node, "redis_read", [
-            {"commands": _encode([["HGETALL", key] for key in keys]), **local} for keys in some])
-        for keys, answer in zip(some, answers, strict=True):
-            for key, reply in zip(keys, answer.replies, strict=True):
-                words = reply.decode(errors="replace").split("\r\n")[2::2]
-                yield model.abridge(key), model.abridge(model.hash_text(zip(words[::2],
-                                                                            words[1::2])))
+            {"commands": _encode([command for _, command in reads]), **local} for reads in some])
+        for reads, answer in zip(some, answers, strict=True):
+            for (kind, command), reply in zip(reads, answer.replies, strict=True):
+                words = [line for line in reply.decode(errors="replace").splitlines()
+                         if not line.startswith(("*", "$"))]
+                yield model.abridge(command[1]), model.abridge(model.collection_text(kind, words))
 
 
 def _get(node: Any, key: str) -> Any:

@@ -39,6 +39,13 @@ def hash_text(fields: Iterable[Sequence[str]]) -> str:
     return ",".join(sorted(map("=".join, fields)))
 
 
+def collection_text(kind: str, words: Sequence[str]) -> str:
+    """`words` are all strings in the collection, in the order of an export or of its read."""
+    if kind == "hash":
+        return hash_text(zip(words[::2], words[1::2]))
+    return f"{kind} {','.join(sorted(words) if kind == 'set' else words)}"
+
+
 def _noise(seed: str, size: int) -> str:
     return hashlib.shake_128(seed.encode()).hexdigest(size // 2)
 
@@ -70,9 +77,37 @@ class Hash(String):
         return [[seed + name, _noise(seed + name, self.value_bytes)] for name in "abcd"]
 
 
+@dataclasses.dataclass(frozen=True)
+class Tree(String):
+    """A list, set, sorted set or stream of several pages. Each write removes its first elements."""
+
+    kind: str
+    _ADDED, _REMOVED = 16, 7
+
+    def text(self, seed: str) -> str:
+        kept = self._elements(seed)[self._REMOVED:]
+        return collection_text(self.kind, [*itertools.chain(*kept)])
+
+    def put(self, key: str, seed: str) -> list[Words]:
+        elements, removed = self._elements(seed), self._REMOVED
+        words = [word for element in elements for word in reversed(element)]
+        return [["DEL", key], *{
+            "list": [["RPUSH", key, *words], ["LTRIM", key, str(removed), "-1"]],
+            "set": [["SADD", key, *words], ["SREM", key, *words[:removed]]],
+            "zset": [["ZADD", key, *words], ["ZREMRANGEBYRANK", key, "0", str(removed - 1)]],
+            "stream": [["XADD", key, "MAXLEN", str(self._ADDED - removed), *element]
+                       for element in elements]}[self.kind]]
+
+    def _elements(self, seed: str) -> list[Words]:
+        texts = (_noise(f"{seed}/{place}", self.value_bytes) for place in range(self._ADDED))
+        return [{"zset": [text, str(place)], "stream": [f"1-{place}", seed, text]}.get(
+            self.kind, [text]) for place, text in enumerate(texts)]
+
+
 # The keys of a group. With a long key and a short value, a tombstone is most of a key's bytes, so
 # many tables end between a tombstone and the value that it hides.
 _KINDS = [String(2000, 0)] * 80 + [String(0, 500)] * 36 + [Hash(0, 100)] * 12
+_KINDS += [Tree(0, 250, kind) for kind in ("list", "list", "set", "zset", "stream")]
 
 
 @dataclasses.dataclass
@@ -90,8 +125,10 @@ class Difference:
 
 
 class Model:
-    def __init__(self, groups: int) -> None:
+    def __init__(self, groups: int, trees_from: int | None = None) -> None:
         self.groups = groups
+        # The first pass that writes trees, which need cluster version 4.
+        self.trees_from = trees_from
         # Most data is in the first shard, because the depth of LevelDB depends on one shard's size.
         tags = map(str, itertools.count())
         self._tags = [next(tag for tag in tags if group % 4 == 0 or slot_of(tag) < SLOTS // SHARDS)
@@ -111,12 +148,13 @@ class Model:
         for index, kind in enumerate(_KINDS):
             step = _step(group, index, done + 1)
             action = _LIFE[step % len(_LIFE)]
-            if action == "rest" or (done > 0 and step == _step(group, index, done)):
+            age = self._age(kind, done)
+            if age < 0 or action == "rest" or (age > 0 and step == _step(group, index, done)):
                 continue
             key = self._key(group, index)
             if action == "put":
                 commands += kind.put(key, f"{group}.{index}.{step}")
-            elif done > 0:
+            elif age > 0:
                 commands.append(["DEL", key] if action == "delete"
                                 else ["PEXPIRE", key, str(TTL_MS)])
         return commands
@@ -150,10 +188,16 @@ class Model:
                 if (_LIFE[step % len(_LIFE)] == "expire"
                         and step > _step(group, index, self.writes(group, settled))):
                     step, rows = step - 1, expected.optional
-                if _LIFE[step % len(_LIFE)] == "put":
+                if _LIFE[step % len(_LIFE)] == "put" and self._age(kind, done) > 0:
                     rows[abridge(self._key(group, index))] = abridge(
                         kind.text(f"{group}.{index}.{step}"))
         return expected
+
+    def _age(self, kind: String, done: int) -> int:
+        """How many of a group's writes have covered this kind; negative if the next will not."""
+        if not isinstance(kind, Tree):
+            return done
+        return -1 if self.trees_from is None else done - self.trees_from
 
     def _key(self, group: int, index: int) -> str:
         """The groups are interleaved in key order, so that every write touches many tables."""

@@ -13,6 +13,7 @@ import tempfile
 import threading
 import time
 from collections.abc import Callable, Iterator, Sequence
+from typing import Any
 
 from chaos import run
 from chaos.clusters import processes
@@ -26,6 +27,7 @@ from chaos.soak.cluster import (PATIENCE_SECONDS, SPARED_NODE, CommandFailed, So
 from chaos.soak.data import DataSet
 from chaos.soak.model import Difference, Rows
 from chaos.soak.state import State
+from chaos.workloads.redis_queues import OF_REDIS_QUEUES, OTHER_DATABASE
 
 # Of a round's time, for each of its two passes. The operator's work and the checks take the rest.
 _PASS_SHARE = 0.33
@@ -48,10 +50,32 @@ def meanwhile(work: Callable[[threading.Event], None]
         future.result()
 
 
+def _text_of(record: dict[str, Any]) -> str:
+    for kind in record.keys() & {"hash", "list", "set", "zset", "stream"}:
+        return model.collection_text(kind, [
+            word for each in record[kind] for word in ([each] if isinstance(each, str) else each)])
+    return str(record["value"])
+
+
+def adopt_version_4(folder: pathlib.Path, cluster: SoakCluster, data: DataSet, state: State
+                    ) -> None:
+    """Adds trees, queues, channels and a second database, once the cluster has them."""
+    if state.trees_from is None and cluster.cluster_version() >= 4:
+        cluster.run("role", "grant", cluster.login.user, "--read", "", "--write", "",
+                    f"--database={OTHER_DATABASE}")
+        # The write at the present position may have taken effect already.
+        state.trees_from = data.position // state.groups + 1
+        state.save(folder)
+    data.model.trees_from = state.trees_from
+
+
 def check_replicas(cluster: SoakCluster, data: DataSet, state: State) -> None:
     """Deletes the workloads' keys first. They must stay deleted, and the next round reuses them."""
     for keys in (f"--to={model.PREFIX}", f"--from={model.PREFIX}~"):
         run_command(cluster.cli("del", keys), exits=(0, _EXIT_NOT_FOUND))
+    if state.trees_from is not None:
+        processes.wait_until(lambda: cluster.flush(OTHER_DATABASE), "FLUSHDB succeeds",
+                             PATIENCE_SECONDS, pause=1)
     state.add_differences(data.check_replicas())
     state.add_attempt("check of all replicas", True)
 
@@ -62,7 +86,12 @@ class Round:
     def __init__(self, options: Options, cluster: SoakCluster, data: DataSet, state: State,
                  is_first_of_run: bool) -> None:
         state.rounds += 1
-        self._options = dataclasses.replace(options, seed=state.seed + state.rounds)
+        workloads = tuple(kind for kind in options.workloads
+                          if state.trees_from is not None or kind not in OF_REDIS_QUEUES)
+        if not workloads:
+            raise RuntimeError("the chosen workloads need cluster version 4")
+        self._options = dataclasses.replace(options, seed=state.seed + state.rounds,
+                                            workloads=workloads)
         self._cluster, self._data, self._state = cluster, data, state
         self._is_first_of_run = is_first_of_run
         self._folder = options.folder / "rounds" / f"{state.rounds:04}"
@@ -168,8 +197,7 @@ class Round:
         with processes.start([*command, "--no-count", "--prefix", model.PREFIX], log,
                              stdout=subprocess.PIPE) as export:
             for row in map(json.loads, export.stdout):
-                value = model.hash_text(row["hash"]) if "hash" in row else row["value"]
-                yield model.abridge(row["key"]), model.abridge(value)
+                yield model.abridge(row["key"]), model.abridge(_text_of(row))
         if export.returncode != 0:
             raise CommandFailed(processes.tail(log, 3))
 

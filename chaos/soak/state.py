@@ -51,6 +51,7 @@ class State:
     level_bytes: list[int] = dataclasses.field(default_factory=list)
     samples: list[Sample] = dataclasses.field(default_factory=list)
     sample_seconds: float = 5
+    trees_from: int | None = None  # as in the model
 
     @staticmethod
     def load(folder: pathlib.Path) -> State:

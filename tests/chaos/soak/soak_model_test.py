@@ -29,6 +29,17 @@ def test_the_commands_lead_to_the_expected_rows(position: int) -> None:
     assert MODEL.at(position, position) == Expected(replay(position), {})
 
 
+def test_trees_join_the_data_in_their_first_pass() -> None:
+    model = Model(groups=3, trees_from=2)
+    keys: set[str] = set()
+    for position in range(60):
+        assert model.at(position, position).rows.keys() == keys
+        assert position >= 6 or model.commands(position) == MODEL.commands(position)
+        for name, key, *_ in model.commands(position):
+            (keys.discard if name in ("DEL", "PEXPIRE") else keys.add)(abridge(key))
+    assert keys > replay(60).keys()
+
+
 def test_a_missing_key_or_an_old_value_is_lost() -> None:
     old, rows = replay(9), replay(12)
     missing, stale, *_ = (key for key in rows if old.get(key, rows[key]) != rows[key])
