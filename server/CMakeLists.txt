@@ -189,18 +189,28 @@ flotilla_library(server_scripts
   SOURCES
     core/scripts/effects.cc
     core/scripts/evaluation.cc
+    core/scripts/expected_reads.cc
+    core/scripts/fiber.cc
+    core/scripts/field_guesser.cc
     core/scripts/job_batch.cc
     core/scripts/job_runner.cc
     core/scripts/key_guesser.cc
+    core/scripts/key_search.cc
+    core/scripts/pause_permits.cc
     core/scripts/reservation.cc
     core/scripts/script_thread.cc
   HEADERS
     core/scripts/effects.h
     core/scripts/evaluation.h
+    core/scripts/expected_reads.h
+    core/scripts/fiber.h
+    core/scripts/field_guesser.h
     core/scripts/job.h
     core/scripts/job_batch.h
     core/scripts/job_runner.h
     core/scripts/key_guesser.h
+    core/scripts/key_search.h
+    core/scripts/pause_permits.h
     core/scripts/reservation.h
     core/scripts/script_cache.h
     core/scripts/script_thread.h
@@ -214,6 +224,10 @@ flotilla_library(server_scripts
 # The Redis protocol without its sockets.
 flotilla_library(server_redis
   SOURCES
+    core/redis/channel_bus.cc
+    core/redis/channel_commands.cc
+    core/redis/blocked_clients.cc
+    core/redis/blocking_command.cc
     core/redis/cluster_commands.cc
     core/redis/connection.cc
     core/redis/connection_commands.cc
@@ -228,10 +242,16 @@ flotilla_library(server_redis
     core/redis/script_commands.cc
     core/redis/server_commands.cc
     core/redis/slot_routing.cc
+    core/redis/subscriptions.cc
     core/redis/topology.cc
     core/redis/transaction_commands.cc
+    core/redis/write_feeds.cc
   HEADERS
+    core/redis/blocked_clients.h
+    core/redis/blocking_command.h
     core/redis/byte_queue.h
+    core/redis/channel_bus.h
+    core/redis/channel_commands.h
     core/redis/connection.h
     core/redis/exec.h
     core/redis/key_counter.h
@@ -243,8 +263,10 @@ flotilla_library(server_redis
     core/redis/script_commands.h
     core/redis/service.h
     core/redis/slot_routing.h
+    core/redis/subscriptions.h
     core/redis/topology.h
     core/redis/vocabulary.h
+    core/redis/write_feeds.h
   DEPS
     flotilla::server_gateway
     flotilla::server_scripts

@@ -2,6 +2,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -15,7 +16,7 @@
 namespace flotilla::kv {
 namespace {
 
-class TxnCommands : public TwoShards {
+class TxnCommands : public TwoShards, public redis::CopySource {
  protected:
   static TxnBody Commands(std::vector<redis::Words> commands, uint64_t unix_ms = 0) {
     return {.call = {.commands = std::move(commands), .is_transaction = true, .unix_ms = unix_ms}};
@@ -35,19 +36,28 @@ class TxnCommands : public TwoShards {
     const TxnId id{reservation_.home, reservation_.number + number};
     return other_.Do(PrepareTxn{id, kUpperHalf, {.reserved_keys = {b_}}}).code;
   }
-  // Returns the reply, and the number of copies that it took.
-  std::pair<std::string, int> AskCopy(const redis::Words& words) {
-    redis::KeyToCopy asked{words[1]};
-    for (int count = 1; count < 10; ++count) {
-      redis::KeyCopies copies(Limits().max_value_bytes);
-      const ReadResult read = other_.Read({.operation = redis::CopyKeys{{asked}}});
-      EXPECT_EQ(copies.Add(asked, read.rows.at(0)->value), absl::OkStatus());
-      const std::string reply = redis::FindCommand(words[0])->run({words, copies, false});
-      if (!copies.is_incomplete()) return {reply, count};
-    }
-    return {};
+  absl::StatusOr<std::vector<std::string>> Fetch(
+      const std::vector<redis::KeyToCopy>& keys) override {
+    ++fetches_;
+    if (keys[0].fields.size() + keys[0].walk_fields > most_fields_)
+      return absl::InvalidArgumentError("too large");
+    return std::vector{other_.Read({.operation = redis::CopyKeys{keys}}).rows.at(0)->value};
+  }
+  std::vector<std::string> GuessFields(std::string_view, size_t) override { return {}; }
+  std::string AskCopy(const redis::Words& words) {
+    fetches_ = 0;
+    return redis::FindCommand(words[0])->run({words, copies_, false});
+  }
+  void Fill(const std::string& command, const std::string& key, int pairs) {
+    redis::Words words = {command, key};
+    for (int i = 0; i < pairs; ++i)
+      words.insert(words.end(), {std::to_string(i), std::string(100, 'v') + std::to_string(i)});
+    Ask(words);
   }
 
+  redis::KeyCopies copies_{*this, Limits().max_value_bytes};
+  int fetches_ = 0;
+  uint64_t most_fields_ = UINT64_MAX;
   const TxnId reservation_{kUpperHalf.first, TxnId::kFirstReservation};
   // These share a slot of the upper half.
   const std::string x_ = "{foo}x";
@@ -119,22 +129,54 @@ TEST_F(TxnCommands, ATransactionCannotBeEndedAsAReservation) {
   EXPECT_EQ(other_.Do(BeginTxn{commit}).code, ResultCode::kInvalid);
 }
 
-TEST_F(TxnCommands, ACopyGrowsUntilItAnswersLikeTheShard) {
+TEST_F(TxnCommands, ACopyFetchesWhatItLacksAndKeepsItsOwnWrites) {
   Ask({"hset", x_, "g", "1", "f", "2"});
-  redis::Words fill = {"hset", y_};
-  for (int i = 0; i < 600; ++i)
-    fill.insert(fill.end(), {std::to_string(i), std::string(1000, 'v')});
-  Ask(fill);
+  Fill("hset", y_, 600);
   const std::pair<redis::Words, int> cases[] = {{{"hgetall", x_}, 1},
                                                 {{"hlen", y_}, 1},
-                                                {{"hmget", y_, "7", "none", "8"}, 2},
-                                                {{"hscan", y_, "2000000000"}, 2},
-                                                {{"hkeys", y_}, 3},
-                                                {{"hdel", y_, "7", "none"}, 2}};
-  for (const auto& [words, copies] : cases) {
-    const std::pair<std::string, int> answer = AskCopy(words);
-    EXPECT_EQ(answer, std::pair(Ask(words), copies)) << words[0];
+                                                {{"hmget", y_, "7", "none", "7"}, 2},
+                                                {{"hdel", y_, "7", "none"}, 0},
+                                                {{"hset", y_, "9", "changed", "7", "again"}, 1},
+                                                {{"hscan", y_, "2000000000"}, 1},
+                                                {{"hgetall", y_}, 1}};
+  std::vector<std::string> replies;
+  for (const auto& [words, fetches] : cases) {
+    replies.push_back(AskCopy(words));
+    EXPECT_EQ(fetches_, fetches) << words[0];
   }
+  for (size_t i = 0; i < replies.size(); ++i) EXPECT_EQ(replies[i], Ask(cases[i].first)) << i;
+}
+
+TEST_F(TxnCommands, ACopyOfATreeReadsAheadOnlyForLongWalks) {
+  Fill("rpush", x_, 10'000);
+  EXPECT_EQ(AskCopy({"lindex", x_, "9000"}), "$4\r\n4500\r\n");
+  EXPECT_LE(fetches_, 4);
+  EXPECT_LT(copies_.memory(), 20'000U);
+  EXPECT_TRUE(AskCopy({"lrange", x_, "0", "-1"}) == Ask({"lrange", x_, "0", "-1"}));
+  EXPECT_LT(fetches_, 40);
+}
+
+TEST_F(TxnCommands, ACopyAsksForLessIfTheAnswerIsTooLarge) {
+  Fill("rpush", x_, 300);
+  Fill("hset", y_, 300);
+  most_fields_ = 2;
+  EXPECT_TRUE(AskCopy({"lrange", x_, "0", "-1"}) == Ask({"lrange", x_, "0", "-1"}));
+  EXPECT_TRUE(AskCopy({"hgetall", y_}) == Ask({"hgetall", y_}));
+}
+
+TEST_F(TxnCommands, AChangeBetweenFetchesMakesACopyStaleAndStopsOneOfATree) {
+  Fill("rpush", x_, 300);
+  Fill("hset", y_, 300);
+  AskCopy({"exists", x_, y_});
+  Ask({"rpop", x_});
+  Ask({"hdel", y_, "1"});
+  AskCopy({"hmget", y_, "2", "3"});
+  EXPECT_TRUE(copies_.is_stale());
+  EXPECT_EQ(copies_.status(), absl::OkStatus());
+  EXPECT_THAT(copies_.Used([](const std::string&) { return true; }).at(0).fields,
+              testing::UnorderedElementsAre("2", "3"));
+  AskCopy({"lindex", x_, "300"});
+  EXPECT_TRUE(absl::IsAborted(copies_.status()));
 }
 
 }  // namespace

@@ -2,6 +2,7 @@ flotilla_test(server
   SOURCES
     core/access_test.cc
     config/available_memory_test.cc
+    core/blocked_clients_test.cc
     network/bound_sockets_test.cc
     config/configuration_test.cc
     process/crash_handler_test.cc
@@ -28,6 +29,7 @@ flotilla_test(server
     core/retry_policy_test.cc
     core/script_effects_test.cc
     core/script_cache_test.cc
+    core/script_pauses_test.cc
     core/script_thread_test.cc
     process/stage_log_test.cc
     core/step_queue_test.cc

@@ -21,6 +21,8 @@ SHELLS = (
     "packaging/",
     "server/config/",
     "server/core/lua/budget.cc",  # measures CPU time, which the simulator does not limit
+    "server/core/scripts/fiber.cc",  # maps a stack, which runs only on its caller's thread
+    "server/core/scripts/pause_permits.",  # a count that the script thread shares with the node's
     "server/main.cc",
     "server/network/",
     "server/node_",

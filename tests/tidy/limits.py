@@ -30,12 +30,15 @@ FIXED = {
         kReasonCount kSignatureBytes kSlotCount kStays kSystemKeyspace kTemporarySuffixBytes kUnit
         kUserFollows kYearMs call_info.kLongest recovery_marks.kStep recovery_marks.kStepsMax
         secrets.kPasses session_merge.kAnswerBytesMax kMaxListedNodes kOpenCallBytes
-        kParsedFieldBytes kTicketBytesMax kTicketParts kAllShards""",
+        kParsedFieldBytes kTicketBytesMax kTicketParts kAllShards kSafeEntryBytes kTtlOfAbsentKey
+        kSignBit""",
     "dictated by Redis, Lua or LevelDB": """
         kAlwaysGrantedBytes kBlockStartBytes kBulkBytesBeforeLogin kBulkBytesMax
         kBytesHashedAsInRedis kLevel0BehindFiles kLevel0SlowdownFiles kLevel0StopFiles
         kLevel0DueFiles kLevelCount
-        kLineBytesMax kNodeBytes kPackDepthMax kQuotedBytesMax kSmallHash kWordsBeforeLogin""",
+        kFiberGuardBytes kFiberStackBytes kSmallStateBytes
+        kLineBytesMax kNodeBytes kPackDepthMax kQuotedBytesMax kSmallHash kWordsBeforeLogin
+        kEntriesTrimmedTogether kSmallSet""",
     "users rely on it: a smaller one would refuse valid requests, or break a promise": """
         kAsSmallAsADelete kBytesOnLowDisk kCopiedBytesLimit kDebtMax kDefaultProgressInterval
         kFreeWords kHandledBytesLimit kHandledBytesMax kLeastSplitBytes kLittleInput kLittleMemory
@@ -48,7 +51,10 @@ FIXED = {
         kSmallReplyBytes kStallSeconds kTokenTtlMsMax kTokensOfAUser kUncountedInput
         fan_out_get.kKeysMax fan_out_scan.kPageMax gateway.kSmall lease_listings.kMaxWaiters
         open_watches.kMaxBytes kMaxAnonymousFields kMaxBodyBytes kMaxFields kMaxHeadFields
-        kMaxOpenRequestBytes login_tickets.kLifetime""",
+        kReaderReservationLimit key_search.kMostVisited
+        kMaxOpenRequestBytes login_tickets.kLifetime resp_reader.kMaxLineBytes
+        resp_reader.kMaxReplyBytes resp_reader.kMaxReplyDepth resp_reader.kMaxStringBytes
+        kProcessedBytesMax""",
     "a margin for clocks, disks or peers, which is at its floor": """
         kAnswerCounts kAskAroundAfterwards kAskAroundWhileJoining kClockAgreementMs kClockRateParts
         kClockReadingLife kClockTolerance kConnectTime kEmptyForGood kLeastExpected
@@ -68,6 +74,8 @@ FIXED = {
     "it only shapes a report for operators, which no simulated client asks for": """
         kDefaultHotKeys kMaxHotKeys kWorkPerSample kWorkPerStride key_sampler.kMaxBytes
         key_sampler.kMaxKeys key_sampler.kWindow""",
+    "the simulator shrinks the same pages and parts by another limit or an option":
+        "kCollectionPartBytes kReadPageBytes",
     "a divisor on the path of every request": "kGetsPerCountedSeek deadline_wheel.kBuckets",
 }
 

@@ -56,7 +56,7 @@ Budget::Budget(ScriptLimits limits) : limits_(limits), hook_interval_(kHookInter
   FLOTILLA_CHECK(vm_ != nullptr);
 }
 
-Budget::~Budget() {
+[[gnu::noinline]] Budget::~Budget() {
   current_budget = this;  // for the finalizer of cjson
   running_ = nullptr;
   lua_close(vm_);
@@ -64,7 +64,8 @@ Budget::~Budget() {
   current_budget = nullptr;
 }
 
-Budget& Budget::Current() { return *current_budget; }
+// At shutdown a paused script ends on another thread, so no caller may keep the variable's address.
+[[gnu::noinline]] Budget& Budget::Current() { return *current_budget; }
 
 void Budget::Begin(const std::atomic<bool>* stop) {
   current_budget = this;
@@ -77,6 +78,16 @@ void Budget::Begin(const std::atomic<bool>* stop) {
   allowed_bytes_ = used_bytes_ + limits_.memory_bytes;
   collect_at_bytes_ = used_bytes_ + limits_.memory_bytes / 2;
   lua_sethook(vm_, OnInstructions, LUA_MASKCOUNT, hook_interval_);
+}
+
+void Budget::Pause() {
+  if (cpu_deadline_.count() != 0) cpu_at_pause_ = ReadClock(CLOCK_THREAD_CPUTIME_ID);
+}
+
+[[gnu::noinline]] void Budget::Continue() {
+  current_budget = this;
+  if (cpu_deadline_.count() != 0)
+    cpu_deadline_ += ReadClock(CLOCK_THREAD_CPUTIME_ID) - cpu_at_pause_;
 }
 
 bool Budget::Spend(uint64_t instructions) {

@@ -29,6 +29,9 @@ class Budget {
 
   // Starts a run with the full limits. Nothing is limited before the first run.
   void Begin(const std::atomic<bool>* stop);
+  // Other budgets may run between these two, and their CPU time does not count here.
+  void Pause();
+  void Continue();
   // Returns false if the run is aborted.
   bool Spend(uint64_t instructions);
   // Makes every further instruction fail. `reply` is a constant in RESP; the first one stays.
@@ -51,6 +54,7 @@ class Budget {
   lua_State* vm() const { return vm_; }
   const char* abort_reply() const { return abort_reply_; }  // null unless aborted
   uint64_t spent() const { return spent_; }
+  size_t used_bytes() const { return used_bytes_; }
 
  private:
   static void* Allocate(void* budget, void* block, size_t old_bytes, size_t bytes);
@@ -71,6 +75,7 @@ class Budget {
   int hook_interval_;  // never grows, because a long string may outlive its run
   std::chrono::nanoseconds tick_{};
   std::chrono::nanoseconds cpu_deadline_{};  // zero until the coarse clock ticks during the run
+  std::chrono::nanoseconds cpu_at_pause_{};
   uintptr_t stack_start_ = 0;
 
   size_t used_bytes_ = 0;

@@ -48,6 +48,7 @@ class Interpreter::State {
   }
 
   bool IsReusable() const { return budget_.IsReusable(); }
+  Budget& budget() { return budget_; }
 
   // Without `run_command` it only compiles, and then the reply is empty or an error.
   Outcome Execute(const Invocation& invocation, const CommandRunner* run_command) {
@@ -170,5 +171,13 @@ Outcome Interpreter::Run(const Invocation& invocation, CommandRunner run_command
   if (!state_->IsReusable()) state_.reset();
   return outcome;
 }
+
+void Interpreter::Pause(absl::FunctionRef<void()> wait) {
+  if (state_ != nullptr) state_->budget().Pause();
+  wait();
+  if (state_ != nullptr) state_->budget().Continue();
+}
+
+size_t Interpreter::memory() const { return state_ == nullptr ? 0 : state_->budget().used_bytes(); }
 
 }  // namespace flotilla::server::lua

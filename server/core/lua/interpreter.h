@@ -27,9 +27,12 @@ struct Script {
   std::string sha;  // SHA-1 of the source, in lower-case hexadecimal
   bool has_shebang = false;
   bool no_writes = false;  // the flag no-writes
+  // By its text, every command takes its key straight from KEYS, as in the scripts of locks.
+  bool names_only_declared_keys = false;
 };
 
-// Runs a command for redis.call. `words` is not empty, and `resp3` follows redis.setresp.
+// Runs a command for redis.call. `words` is not empty, and `resp3` follows redis.setresp. An empty
+// reply aborts the script.
 using CommandRunner = absl::FunctionRef<kv::redis::Reply(kv::redis::Words words, bool resp3)>;
 
 struct Invocation {
@@ -67,6 +70,9 @@ class Interpreter {
   std::optional<kv::redis::Reply> Compile(const Script& script);
   // Compiles the script unless it is in the interpreter's bounded cache.
   Outcome Run(const Invocation& invocation, CommandRunner run_command);
+  // For a CommandRunner that has to wait. Other interpreters may use the thread during `wait`.
+  void Pause(absl::FunctionRef<void()> wait);
+  size_t memory() const;
 
  private:
   class State;

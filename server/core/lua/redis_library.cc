@@ -57,6 +57,10 @@ int RedisPcall(lua_State* vm) {
   Charge(vm, kInstructionsPerCommand + sizeof(std::string) * lua_gettop(vm) + bytes);
   RunContext& context = ContextOf(vm);
   context.buffer = RunArguments(vm, context);
+  if (context.buffer.empty()) {
+    Budget::Current().Abort("-ERR the script was abandoned\r\n");
+    Charge(vm, 0);
+  }
   lua_settop(vm, 0);
   PushReply(vm, context.buffer);
   return 1;

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "node/api/errors.h"
+#include "server/core/redis/channel_commands.h"
 #include "server/core/redis/node_commands.h"
 #include "server/core/redis/script_commands.h"
 #include "server/core/redis/slot_routing.h"
@@ -22,7 +23,9 @@ constexpr const char* kWriteReplyTooLarge =
 bool StaysIn(const Call& call, sharding::Slot slot) {
   const auto is_in = [slot](const std::string& key) { return sharding::SlotOf(key) == slot; };
   return std::ranges::all_of(call.watched, is_in, &kv::redis::WatchedKey::key) &&
-         std::ranges::all_of(call.commands, [&](const Words& words) { return is_in(words[1]); });
+         std::ranges::all_of(call.commands, [&](const Words& words) {
+           return is_in(kv::redis::RoutingKeyOf(words));
+         });
 }
 
 kv::BeginTxn AsTxn(Call call) {
@@ -48,7 +51,12 @@ class Execution : public std::enable_shared_from_this<Execution> {
         found = {.error = WrongArity(words[0])};
       needs_job |= found.on_keys != nullptr && NeedsJob(*found.on_keys, words);
       has_script_ |= found.on_node != nullptr && IsScriptStep(*found.on_node);
-      queued_.push_back({std::move(found), std::move(words)});
+      Queued& one = queued_.emplace_back(Queued{std::move(found), std::move(words)});
+      if (!IsPublish(one.words)) continue;
+      // The permission may have been revoked since the command was queued.
+      if (const node::Error error = RefusePublish(client_, one.words); !error.ok())
+        return done_(ToReply(error));
+      one.messages = {one.words};
     }
     needs_job || has_script_ ? RunAsJob(std::move(watched)) : RunInShards(std::move(watched));
   }
@@ -58,7 +66,9 @@ class Execution : public std::enable_shared_from_this<Execution> {
     Lookup found;
     Words words;
     size_t replies = 0;  // that the shards or the job give it
-    std::vector<Part> parts{};
+    Parts parts{};
+    std::vector<Words> messages{};  // to publish after the commit
+    size_t first_message = 0;       // among those of the transaction
   };
 
   void RunInShards(std::vector<kv::redis::WatchedKey> watched) {
@@ -87,8 +97,11 @@ class Execution : public std::enable_shared_from_this<Execution> {
 
   void OnWritten(node::WriteReply reply) {
     if (!reply.error.ok()) return Fail(reply.error);
-    if (reply.result.code != kv::ResultCode::kOk)
-      return done_(Error("EXECABORT Transaction discarded because it handles too much data."));
+    if (reply.result.code != kv::ResultCode::kOk) {
+      return done_(Error(
+          std::string("EXECABORT Transaction discarded because it handles too much data") +
+          (spans_slots_ ? "; the limit is higher if a hash tag puts its keys in one slot" : ".")));
+    }
     if (!reply.result.conditions_held) return done_(ExecAborted(client_));
     std::vector<Reply> replies;
     for (kv::CommandResult& one : reply.result.nested) replies.push_back(*std::move(one.value));
@@ -113,29 +126,52 @@ class Execution : public std::enable_shared_from_this<Execution> {
     spans_slots_ = !has_script_;
     RunJob(client_, std::move(steps), std::move(watched),
            [self = shared_from_this()](scripts::JobResult result) {
+             for (size_t step = 0; Queued & one : self->queued_) {
+               if (one.replies > 0) one.messages = std::move(result.messages[step++]);
+             }
              if (!result.error.ok()) return self->Fail(result.error);
              if (!result.has_run) return self->done_(ExecAborted(self->client_));
              self->Conclude(std::move(result.replies));
            });
   }
 
+  std::vector<Words> TakeMessages() {
+    std::vector<Words> all;
+    for (Queued& one : queued_) {
+      one.first_message = all.size();
+      std::ranges::move(one.messages, std::back_inserter(all));
+    }
+    return all;
+  }
+
   void Fail(const node::Error& error) {
+    AbandonPublish(client_, TakeMessages(), error);
     done_(spans_slots_ ? ErrorAcrossSlots(error) : ToReply(error));
   }
 
-  // The commands that concern no keys run now.
   void Conclude(std::vector<Reply> replies) {
+    Publish(client_, TakeMessages(),
+            [self = shared_from_this(),
+             replies = std::move(replies)](const std::vector<Reply>& receivers) mutable {
+              self->Answer(std::move(replies), receivers);
+            });
+  }
+
+  // The other commands that concern no keys run now.
+  void Answer(std::vector<Reply> replies, const std::vector<Reply>& receivers) {
     Reply all = ArrayHead(queued_.size());
     auto next = std::make_move_iterator(replies.begin());
     for (const Queued& one : queued_) {
       if (const kv::redis::Command* const command = one.found.on_keys) {
-        const Reply own = Merge(*command, one.parts, std::vector<Reply>(next, next + one.replies));
+        const Reply own = Merge(*command, one.parts, PartReplies(next, next + one.replies));
         const bool is_lost = own == kv::redis::kReplyTooLarge && command->Has(kv::redis::kWrites);
         all.append(is_lost ? kWriteReplyTooLarge : std::string_view(own));
       } else if (one.replies > 0) {
         all += *next;
       } else if (one.found.on_node == nullptr) {
         all += one.found.error;
+      } else if (IsPublish(one.words)) {
+        all += receivers[one.first_message];
       } else {
         const bool has_room = all.size() <= kv::redis::kReplyBytesMax;
         all += has_room ? one.found.on_node->answer(client_, one.words) : kv::redis::kReplyTooLarge;

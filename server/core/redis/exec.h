@@ -2,7 +2,7 @@
 //
 //   all keys in one slot                          one command in the log of that shard
 //   keys in several slots                         a transaction across shards (decision 38)
-//   a script, or a RENAME or MSETNX across slots  a job, which this node computes (decision 40)
+//   a script, or a command that relates slots     a job, which this node computes (decision 40)
 #ifndef FLOTILLA_SERVER_CORE_REDIS_EXEC_H_
 #define FLOTILLA_SERVER_CORE_REDIS_EXEC_H_
 

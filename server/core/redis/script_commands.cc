@@ -1,5 +1,6 @@
 #include "server/core/redis/script_commands.h"
 
+#include <algorithm>
 #include <cstdint>
 #include <memory>
 #include <string_view>
@@ -9,6 +10,7 @@
 #include "base/decimal.h"
 #include "node/api/errors.h"
 #include "node/requests/permission_check.h"
+#include "server/core/redis/channel_commands.h"
 #include "server/core/redis/login.h"
 #include "server/core/redis/slot_routing.h"
 
@@ -43,7 +45,7 @@ void RunScriptStep(Client& client, const Words& words, ReplyTo done) {
 }
 
 void RunCommandAsJob(Client& client, const Words& words, ReplyTo done) {
-  std::vector<Part> parts;
+  Parts parts;
   if (auto refusal = Route(client, *kv::redis::FindCommand(words[0]), words, parts))
     return done(*std::move(refusal));
   RunOneStep(client, {.words = words}, std::move(done));
@@ -119,7 +121,7 @@ std::optional<Reply> RefuseDeclaredKeys(const Client& client, const Words& words
     const kv::Access access =
         words[0].ends_with("_ro") ? kv::Access::kRead : kv::Access::kReadWrite;
     const absl::Status allowed =
-        node::PermissionCheck(*guard, client.auth->user()).Of(*keys, access);
+        node::PermissionCheck(*guard, client.auth->user(), client.database).Of(*keys, access);
     if (absl::IsPermissionDenied(allowed)) return ToReply(node::PermissionDenied(allowed));
   }
   const std::optional<sharding::Slot> slot = SlotOfScript(words);
@@ -158,12 +160,23 @@ void RunJob(Client& client, std::vector<scripts::Step> steps,
   job->steps = std::move(steps);
   job->watched = std::move(watched);
   job->resp3 = client.resp3;
+  job->database = client.database;
   job->auth = client.auth;
+  job->preview_publish = [&client](const Words& words, Reply& reply) {
+    return PreviewPublish(client, words, reply);
+  };
   job->done = [&client, &ran = job->steps,
                done = std::move(done)](scripts::JobResult result) mutable {
     for (size_t i = 0; i < result.replies.size(); ++i) {
       if (result.replies[i].starts_with("-ERR Error compiling script"))
         client.service.script_cache.Remove(ran[i].script->sha);
+    }
+    const auto is_command = [](const scripts::Step& step) { return step.script == nullptr; };
+    // Only their slots make these commands run as a job, with its limits.
+    if (result.error.code == absl::StatusCode::kInvalidArgument &&
+        std::ranges::all_of(ran, is_command) &&
+        !result.error.message.ends_with(scripts::kHashTagAdvice)) {
+      result.error.message += scripts::kHashTagAdvice;
     }
     done(std::move(result));
   };
@@ -171,19 +184,26 @@ void RunJob(Client& client, std::vector<scripts::Step> steps,
 }
 
 void RunOneStep(Client& client, scripts::Step step, ReplyTo done) {
-  const bool is_command = step.kind == StepKind::kCommand;
+  const bool is_old_command =
+      step.kind == StepKind::kCommand &&
+      !kv::redis::FindCommand(step.words[0])->Has(kv::redis::kSinceVersion4);
   std::vector<scripts::Step> steps;
   steps.push_back(std::move(step));
-  RunJob(client, std::move(steps), {},
-         [is_command, done = std::move(done)](scripts::JobResult result) mutable {
-           if (result.error.ok()) return done(std::move(result.replies.at(0)));
-           done(is_command ? ErrorAcrossSlots(result.error) : ToReply(result.error));
-         });
+  auto on_result = [&client, is_old_command,
+                    done = std::move(done)](scripts::JobResult result) mutable {
+    if (!result.error.ok()) {
+      AbandonPublish(client, result.messages[0], result.error);
+      return done(is_old_command ? ErrorAcrossSlots(result.error) : ToReply(result.error));
+    }
+    if (result.messages.empty()) return done(std::move(result.replies.at(0)));
+    Publish(client, std::move(result.messages[0]),
+            [done = std::move(done), reply = std::move(result.replies.at(0))](
+                const std::vector<Reply>&) mutable { done(std::move(reply)); });
+  };
+  RunJob(client, std::move(steps), {}, std::move(on_result));
 }
 
 Reply AnswerInScript(Words& words, WallTime now) {
-  // Lock libraries announce a release. Nobody can subscribe, so nobody receives it.
-  if ((words[0] == "publish" || words[0] == "spublish") && words.size() == 3) return Count(0);
   const Lookup found = LookUp(words);
   if (found.error.starts_with("-ERR wrong number")) return scripts::kWrongArityInScript;
   if (found.error.starts_with("-ERR unknown command"))
@@ -193,7 +213,6 @@ Reply AnswerInScript(Words& words, WallTime now) {
   if (name == "ping" && words.size() == 1) return "+PONG\r\n";
   if (name == "ping" || name == "echo")
     return words.size() == 2 ? Bulk(words[1]) : WrongArity(name);
-  if (name == "select" && words[1] == "0") return kOk;
   if (name == "cluster|keyslot") return Count(sharding::SlotOf(words[2]).value);
   // No replica has the script's writes yet.
   if (name == "wait") return Count(0);

@@ -2,11 +2,11 @@
 
 #include <algorithm>
 #include <cstdint>
-#include <map>
 #include <optional>
+#include <string_view>
 
-#include "base/check.h"
 #include "kv/redis/arguments.h"
+#include "kv/redis/collections/rebuild.h"
 
 namespace flotilla::server::scripts {
 
@@ -33,29 +33,60 @@ kv::redis::Reply Effects::Run(const kv::redis::Command& command, Words words, bo
   const bool may_compare_ttl =
       (command.name == "expire" || command.name == "pexpire") && words.size() > 3;
   has_read_ttl_ |= may_compare_ttl || command.name.ends_with("ttl");
-  const bool extends = command.name == "append" || command.name == "setrange";
+  const bool extends = command.name == "append" || command.name == "setrange" ||
+                       command.name == "setbit" || command.name == "bitfield";
   const size_t old_bytes = extends ? ValueBytesOf(copies_.Peek(words[1])) : 0;
   const uint64_t changes = copies_.changes();
-  kv::redis::Reply reply = command.run({words, copies_, resp3});
-  if (copies_.changes() == changes) return reply;
+  Words effect;
+  kv::redis::Reply reply = command.run({words, copies_, resp3, &effect});
+  if (copies_.changes() == changes || !copies_.status().ok()) return reply;
   if (extends && limits_.PassesEarlierValueLimit(old_bytes, ValueBytesOf(copies_.Peek(words[1])))) {
     // A shard that still has the earlier limit would fail this command alone, and commit the rest.
     // Given the whole value, it refuses the commit.
     Record({"setrange", words[1], "0", copies_.Peek(words[1])->value});
+  } else if (!effect.empty()) {
+    Record(std::move(effect));
   } else if (!command.SpansSlots(words)) {
     // GT and LT compare the time that is left, which is less by the commit.
     if (may_compare_ttl) words.resize(3);
     if (command.name == "set") DropOptionsThatRead(words);
     Record(std::move(words));
-  } else if (command.keys == kv::redis::Keys::kPairs) {
+  } else {
+    RecordAcrossSlots(command, std::move(words), reply);
+  }
+  return reply;
+}
+
+void Effects::RecordAcrossSlots(const kv::redis::Command& command, Words words,
+                                const kv::redis::Reply& reply) {
+  using kv::redis::Is;
+  const kv::redis::KeyIndexes keys = command.KeysIn(words);
+  const std::string_view name = command.name;
+  if (command.keys == kv::redis::Keys::kPairs) {
     for (size_t i = 1; i < words.size(); i += 2) Record({"set", words[i], words[i + 1]});
   } else if (command.Has(kv::redis::kDivides)) {
     for (size_t i = 1; i < words.size(); ++i) Record({words[0], words[i]});
+  } else if (name == "smove") {
+    Record({"srem", words[1], words[3]});
+    Record({"sadd", words[2], words[3]});
+  } else if (name.ends_with("lmove") || name.ends_with("rpoplpush")) {
+    const bool names_ends = name.ends_with("lmove");
+    const size_t start = reply.find('\n') + 1;
+    Record({names_ends && Is(words[3], "left") ? "lpop" : "rpop", words[1]});
+    Record({names_ends && Is(words[4], "right") ? "rpush" : "lpush", words[2],
+            reply.substr(start, reply.size() - start - 2)});
+  } else if (name.find("pop") != std::string_view::npos) {
+    // Of its keys, only the one remains that had an element.
+    words[keys.first] = copies_.last_changed_key();
+    words.erase(words.begin() + keys.first + 1, words.begin() + keys.end);
+    if (name.ends_with("mpop")) words[keys.first - 1] = "1";
+    Record(std::move(words));
   } else {
-    FLOTILLA_CHECK(command.name.starts_with("rename"));
-    RecordRename(words[1], words[2]);
+    // This is right for any command, but as large as the keys that it writes.
+    command.ListKeys(words, [this](const kv::KeyUse& use) {
+      if (use.access != kv::Access::kRead) RecordContents(use.key);
+    });
   }
-  return reply;
 }
 
 void Effects::Record(Words words) {
@@ -64,30 +95,24 @@ void Effects::Record(Words words) {
 }
 
 // The rows cannot move to another slot, so they are written again.
-void Effects::RecordRename(const std::string& from, const std::string& to) {
-  const kv::redis::Item item = copies_.Find(to).value();
-  Record({"del", from});
+void Effects::RecordContents(const std::string& key) {
+  if (!copies_.Peek(key).has_value()) return Record({"del", key});
+  const kv::redis::Item item = copies_.Find(key).value();
+  has_rewritten_ = true;
   if (item.collection.has_value()) {
-    std::multimap<uint64_t, kv::redis::Field> in_order;
-    copies_.WalkFields(*item.collection, 0, [&in_order](const kv::redis::Field& field) {
-      in_order.emplace(field.order, field);
-      return true;
+    Record({"del", key});
+    kv::redis::Rebuild(copies_, item, key, [this](Words words) {
+      Record(std::move(words));
+      return !is_too_large();
     });
-    Words hset = {"hset", to};
-    for (const auto& [order, field] : in_order) {
-      hset.emplace_back(field.name);
-      hset.emplace_back(field.value);
-    }
-    Record({"del", to});
-    Record(std::move(hset));
   } else {
-    Record({"set", to, item.value});
+    Record({"set", key, item.value});
   }
   if (!item.lifetime.has_value()) return;
   // A fast wall clock must not make the key expire early. A key in its last millisecond has none
   // left, but still exists.
   const auto [left_ms, end_unix_ms, assumed_passed_ms] = *item.lifetime;
-  Record({std::string(kv::redis::LifetimeCommand().name), to,
+  Record({std::string(kv::redis::LifetimeCommand().name), key,
           std::to_string(std::max<int64_t>(left_ms + assumed_passed_ms, 1)),
           std::to_string(end_unix_ms)});
 }

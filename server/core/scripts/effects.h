@@ -20,14 +20,18 @@ class Effects {
   Effects(kv::redis::KeyCopies& copies, const SharedLimits& limits)
       : copies_(copies), limits_(limits) {}
 
-  // Precondition: command.Takes(words.size()), and all its keys were copied.
+  // Precondition: command.Takes(words.size()).
   kv::redis::Reply Run(const kv::redis::Command& command, kv::redis::Words words, bool resp3);
 
   // Whether a reply or an effect may depend on the remaining TTL of a key.
   bool has_read_ttl() const { return has_read_ttl_; }
+  // Whether a value or a collection has been written again in another slot.
+  bool has_rewritten() const { return has_rewritten_; }
   size_t size() const { return commands_.size(); }
   // The memory of the recorded commands.
   size_t bytes() const { return bytes_; }
+  // If so, some commands may be missing.
+  bool is_too_large() const { return bytes_ > max_bytes_; }
   std::vector<kv::redis::Words> TakeFirst(size_t count) && {
     commands_.resize(count);
     return std::move(commands_);
@@ -35,13 +39,17 @@ class Effects {
 
  private:
   void Record(kv::redis::Words words);
-  void RecordRename(const std::string& from, const std::string& to);
+  void RecordAcrossSlots(const kv::redis::Command& command, kv::redis::Words words,
+                         const kv::redis::Reply& reply);
+  void RecordContents(const std::string& key);
 
   kv::redis::KeyCopies& copies_;
   const SharedLimits& limits_;
+  const size_t max_bytes_ = limits_->max_command_bytes;
   std::vector<kv::redis::Words> commands_;
   size_t bytes_ = 0;
   bool has_read_ttl_ = false;
+  bool has_rewritten_ = false;
 };
 
 }  // namespace flotilla::server::scripts

@@ -1,231 +1,368 @@
 #include "server/core/scripts/evaluation.h"
 
 #include <algorithm>
-#include <optional>
+#include <set>
 #include <span>
 #include <string_view>
 #include <utility>
 
-#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "base/limit.h"
-#include "base/status_macros.h"
 #include "kv/commands/validator.h"
 #include "kv/expiry.h"
+#include "kv/redis/arguments.h"
 #include "kv/redis/commands.h"
 #include "kv/redis/key_copies.h"
 #include "node/api/errors.h"
 #include "server/core/scripts/effects.h"
+#include "server/core/scripts/field_guesser.h"
 #include "server/core/scripts/key_guesser.h"
 
 namespace flotilla::server::scripts {
 
 using kv::redis::Error;
+using kv::redis::KeyToCopy;
 using kv::redis::Reply;
 using kv::redis::Words;
 
 namespace {
 
-// A batch takes no further job beyond these, so that other batches get their turn.
+// A batch takes no further job beyond these, so that other batches and writers get their turn.
 FLOTILLA_LIMIT(uint64_t, kBatchInstructions, 5'000'000, 1);
 FLOTILLA_LIMIT(size_t, kBatchBytes, 1 << 20, 1);
-// What the commands of a batch may read and write in the copies.
+FLOTILLA_LIMIT(int, kBatchPauses, 64, 1);
+// What the commands of a batch may read, write and keep in the copies.
 constexpr uint64_t kHandledBytesLimit = 256 << 20;
-// A script that finds each field's name in another field would need one run for each.
-FLOTILLA_LIMIT(int, kRunsBeforeWholeHashes, 3, 1);
-FLOTILLA_LIMIT(uint64_t, kWholeHashBytes, 8 << 20, 16);
+// The limits on paused and on idle workers bound this much of each Lua state.
+constexpr size_t kSmallStateBytes = 1 << 20;
+FLOTILLA_LIMIT(size_t, kIdleWorkers, 64, 1);
 
-JobResult Discarded(std::string_view why) {
-  return {.error = node::InvalidRequest(absl::InvalidArgumentError(std::string(why)))};
+node::Error Discarded(std::string_view why) {
+  return node::InvalidRequest(absl::InvalidArgumentError(std::string(why)));
+}
+
+// Strips the code and the line end of an error.
+std::string_view MessageOf(std::string_view error) {
+  error.remove_suffix(2);
+  return error.substr(error.find(' ') + 1);
 }
 
 }  // namespace
 
-class Evaluator::BatchRun {
+// Lives on the worker's stack.
+class Evaluation::Run final : private kv::redis::CopySource {
  public:
-  BatchRun(Evaluator& evaluator, kv::redis::KeyCopies& copies, WallTime time)
-      : evaluator_(evaluator), copies_(copies), time_(time) {}
+  Run(Evaluation& evaluation, WallTime time) : evaluation_(evaluation), time_(time) {}
 
   // The copies cannot undo a job, so the batch ends with the first one that is discarded.
-  Evaluation Run(const Jobs& jobs, const BatchInput& input) && {
-    Evaluation evaluation;
+  void RunJobs() {
+    for (size_t i = 0; i < input_.keys.size(); ++i)
+      copies_.Add(input_.keys[i], std::exchange(input_.copies[i], {}));
     size_t kept_effects = 0;
     std::vector<uint32_t> shares;
-    for (const auto& job : jobs) {
-      job->is_running = true;
-      JobResult result = RunJob(*job);
-      job->is_running = false;
-      // It may fit in a batch of its own.
-      if (!evaluation.results.empty() && ExceededLimit().has_value()) break;
-      if (!evaluation.results.emplace_back(std::move(result)).error.ok()) break;
+    for (const auto& job : evaluation_.jobs_) {
+      job_ = job.get();
+      JobResult result = RunJob();
+      // It may succeed in a batch of its own.
+      if (!result_.jobs.empty() && Failure().has_value()) break;
+      if (!result_.jobs.emplace_back(std::move(result)).error.ok()) break;
       if (effects_.size() > kept_effects)
         shares.push_back(static_cast<uint32_t>(effects_.size() - kept_effects));
       kept_effects = effects_.size();
-      evaluation.bytes = reply_bytes_ + effects_.bytes();
-      if (instructions_ >= kBatchInstructions || evaluation.bytes >= kBatchBytes) break;
+      result_.bytes = reply_bytes_ + message_bytes_ + effects_.bytes();
+      if (instructions_ >= kBatchInstructions || result_.bytes >= kBatchBytes ||
+          pauses_ >= kBatchPauses)
+        break;
     }
-    evaluation.has_read_ttl = effects_.has_read_ttl();
-    const bool keeps_all = kept_effects == effects_.size();
-    evaluation.commit.call = {.commands = std::move(effects_).TakeFirst(kept_effects),
-                              .is_transaction = true,
-                              .unix_ms = kv::UnixMillis(time_)};
+    if (copies_.is_stale()) result_.obstacle = Obstacle::kChangedKey;
+    result_.has_read_ttl = effects_.has_read_ttl();
+    const bool keeps_all = kept_effects == effects_.size() && !Failure().has_value();
+    result_.commit.call = {.commands = std::move(effects_).TakeFirst(kept_effects),
+                           .is_transaction = true,
+                           .unix_ms = kv::UnixMillis(time_)};
     // Within a slot, every write has its event anyway.
-    if (shares.size() > 1 &&
-        sharding::SlotOf(input.keys.front().key) != sharding::SlotOf(input.keys.back().key)) {
-      evaluation.commit.shares = std::move(shares);
-    }
-    if (keeps_all) NoteItems(input, evaluation);
-    return evaluation;
+    if (shares.size() > 1 && SpansSlots()) result_.commit.shares = std::move(shares);
+    NoteReads();
+    if (keeps_all) NoteItems();
   }
 
  private:
-  void NoteItems(const BatchInput& input, Evaluation& evaluation) {
-    const std::vector<Words>& commands = evaluation.commit.call.commands;
+  using Obstacle = EvaluationResult::Obstacle;
+
+  bool SpansSlots() const {
+    const auto differ = [](const auto& one, const auto& next) {
+      return sharding::SlotOf(one.first) != sharding::SlotOf(next.first);
+    };
+    return std::ranges::adjacent_find(copies_.entries(), differ) != copies_.entries().end();
+  }
+
+  void NoteReads() {
+    for (const auto& [key, entry] : copies_.entries()) {
+      if (!entry.was_read && further_keys_.contains(key)) continue;
+      (entry.was_read ? result_.commit.conditions : result_.unread)
+          .push_back({.kind = kv::Condition::Kind::kVersion, .key = key, .version = entry.version});
+    }
+    result_.used =
+        copies_.Used([this](const std::string& key) { return !undeclared_.contains(key); });
+  }
+
+  void NoteItems() {
+    const std::vector<Words>& commands = result_.commit.call.commands;
     const bool ends_with_one_key =
-        !commands.empty() &&
+        !commands.empty() && !SpansSlots() &&
         kv::redis::FindCommand(commands.back()[0])->keys == kv::redis::Keys::kFirst;
-    for (const kv::redis::KeyToCopy& one : input.keys) {
+    for (const KeyToCopy& one : input_.keys) {
       const std::optional<kv::redis::Item>& item = copies_.Peek(one.key);
       // Without a commit, the guesser learns only that a key exists.
       const bool is_kept = !commands.empty() && item.has_value() && !item->collection.has_value() &&
                            item->value.size() <= KeyGuesser::kRememberedBytes;
       if (is_kept && ends_with_one_key && one.key == commands.back()[1]) {
-        evaluation.last_written = evaluation.items.size();
+        result_.last_written = result_.items.size();
       }
-      evaluation.items.push_back(is_kept || !item.has_value() ? item : kv::redis::Item());
+      result_.items.push_back(is_kept || !item.has_value() ? item : kv::redis::Item());
     }
   }
 
-  JobResult RunJob(const Job& job) {
+  JobResult RunJob() {
+    const Job& job = *job_;
+    if (std::optional<node::Error> failure = Failure()) return {*std::move(failure)};
     for (const auto& [key, version] : job.watched) {
       if (!copies_.IsUnchanged(key, version)) return {};
     }
     JobResult result{.has_run = true};
     for (const Step& step : job.steps) {
-      lua::Outcome outcome = RunStep(job, step, job.seed + result.replies.size());
+      lua::Outcome outcome = RunStep(step, job.seed + result.replies.size());
       instructions_ += outcome.instructions;
       reply_bytes_ += outcome.reply.size();
-      if (const std::optional<std::string> limit = ExceededLimit()) return Discarded(*limit);
-      if (outcome.is_aborted) return Discarded(MessageOf(outcome.reply));
+      if (std::optional<node::Error> failure = Failure()) return {*std::move(failure)};
+      if (outcome.is_aborted) return {Discarded(MessageOf(outcome.reply))};
       if (job.steps.size() > 1 && instructions_ > lua::ScriptLimits().instructions) {
-        return Discarded(
-            "the scripts of the transaction exceed the limit on instructions together");
+        return {
+            Discarded("the scripts of the transaction exceed the limit on instructions together")};
       }
+      if (!messages_.empty()) result.messages[result.replies.size()] = std::exchange(messages_, {});
       result.replies.push_back(std::move(outcome.reply));
     }
     return result;
   }
 
-  // Strips the code and the line end of an error.
-  static std::string_view MessageOf(std::string_view error) {
-    error.remove_suffix(2);
-    return error.substr(error.find(' ') + 1);
-  }
-
-  lua::Outcome RunStep(const Job& job, const Step& step, uint64_t seed) {
+  lua::Outcome RunStep(const Step& step, uint64_t seed) {
     if (step.kind == Step::Kind::kCommand) {
-      return {effects_.Run(*kv::redis::FindCommand(step.words[0]), step.words, job.resp3)};
+      return {RunCommand(*kv::redis::FindCommand(step.words[0]), step.words, job_->resp3)};
     }
-    lua::Interpreter& interpreter = evaluator_.interpreter_;
     if (step.kind == Step::Kind::kCompile) {
-      return {interpreter.Compile(*step.script).value_or(kv::redis::Bulk(step.script->sha))};
+      return {interpreter_.Compile(*step.script).value_or(kv::redis::Bulk(step.script->sha))};
     }
-    declared_.assign(step.keys().begin(), step.keys().end());
-    std::ranges::sort(declared_);
-    return interpreter.Run(
-        {.script = *step.script,
-         .keys = step.keys(),
-         .arguments = std::span(step.words).subspan(step.key_count),
-         .resp3 = job.resp3,
-         .seed = seed,
-         .stop = &job.is_killed},
-        [&](Words words, bool resp3) { return RunForScript(job, step, std::move(words), resp3); });
+    const auto arguments = std::span(step.words).subspan(step.key_count);
+    field_guesser_.OnScript(arguments);
+    job_->script = Job::Script::kRunning;
+    lua::Outcome outcome = interpreter_.Run({.script = *step.script,
+                                             .keys = step.keys(),
+                                             .arguments = arguments,
+                                             .resp3 = job_->resp3,
+                                             .seed = seed,
+                                             .stop = &job_->is_killed},
+                                            [&](Words words, bool resp3) {
+                                              Reply reply =
+                                                  RunForScript(step, std::move(words), resp3);
+                                              if (Failure().has_value()) reply.clear();
+                                              field_guesser_.OnReply(reply);
+                                              return reply;
+                                            });
+    job_->script = Job::Script::kNone;
+    return outcome;
   }
 
-  Reply RunForScript(const Job& job, const Step& step, Words words, bool resp3) {
-    absl::AsciiStrToLower(&words[0]);
+  Reply RunForScript(const Step& step, Words words, bool resp3) {
     const kv::redis::Command* const command = kv::redis::FindCommand(words[0]);
-    if (command == nullptr) return evaluator_.keyless_(words, time_);
+    if (command == nullptr) return RunWithoutKeys(step, std::move(words));
     if (!command->Takes(words.size())) return kWrongArityInScript;
-    if (command->Has(kv::redis::kWrites) && step.kind == Step::Kind::kReadOnlyScript) {
-      return Error("ERR Write commands are not allowed from read-only scripts.");
-    }
+    if (command->Has(kv::redis::kWrites) && step.kind == Step::Kind::kReadOnlyScript)
+      return kReadOnly;
     if (command->LacksValue(words)) return kv::redis::WrongArity(command->name);
-    if (std::optional<Reply> refusal = RefuseArguments(job, *command, words))
-      return *std::move(refusal);
-    if (const std::optional<std::string> limit = ExceededLimit()) return Error("ERR " + *limit);
-    return effects_.Run(*command, std::move(words), resp3);
-  }
-
-  std::optional<Reply> RefuseArguments(const Job& job, const kv::redis::Command& command,
-                                       const Words& words) const {
-    constexpr size_t kShownKeyBytes = 128;
-    kv::Validator check(*job.limits);
+    const kv::redis::KeyIndexes keys = command->KeysIn(words);
+    kv::Validator check(*job_->limits);
     for (size_t i = 1; i < words.size(); ++i) {
-      if (!command.IsKey(i)) {
-        check.Value(words[i]);
-      } else if (std::ranges::binary_search(declared_, words[i])) {
-        check.Key(words[i]);
-      } else {
-        return Error(absl::StrCat("ERR Script attempted to access the undeclared key '",
-                                  words[i].substr(0, kShownKeyBytes), "'; pass it in KEYS"));
-      }
+      keys.Contains(i) && !keys.is_malformed ? check.Key(words[i]) : check.Value(words[i]);
     }
-    if (check.ok()) return std::nullopt;
-    return Error(absl::StrCat("ERR ", check.Finish().message()));
+    if (!check.ok()) return Error(absl::StrCat("ERR ", check.Finish().message()));
+    if (!keys.is_malformed && !LoadUndeclaredKeys(*command, words)) return {};
+    return RunCommand(*command, std::move(words), resp3);
   }
 
-  std::optional<std::string> ExceededLimit() const {
-    const kv::Limits& limits = *evaluator_.limits_;
+  Reply RunCommand(const kv::redis::Command& command, Words words, bool resp3) {
+    field_guesser_.OnCommand(words);
+    return effects_.Run(command, std::move(words), resp3);
+  }
+
+  // The gateway checks the user's right to read them, and at the commit the right to write.
+  bool LoadUndeclaredKeys(const kv::redis::Command& command, const Words& words) {
+    std::vector<KeyToCopy> missing;
+    command.ListKeys(words, [&](const kv::KeyUse& use) {
+      if (std::ranges::binary_search(job_->keys, use.key) || HasTooManyKeys()) return;
+      undeclared_.insert(use.key);
+      if (!copies_.entries().contains(use.key)) missing.push_back({use.key});
+    });
+    if (HasTooManyKeys()) return false;
+    copies_.Load(std::move(missing));
+    return copies_.status().ok();
+  }
+
+  Reply RunWithoutKeys(const Step& step, Words words) {
+    if (words[0] == "keys" && words.size() == 2) return ListKeys(words);
+    if (words[0] == "select" && words.size() == 2) {
+      return words[1] == std::to_string(job_->database)
+                 ? kv::redis::kOk
+                 : Error("ERR a script cannot change the database");
+    }
+    if ((words[0] != "publish" && words[0] != "spublish") || words.size() != 3)
+      return evaluation_.context_.keyless(words, time_);
+    if (step.kind == Step::Kind::kReadOnlyScript) return kReadOnly;
+    Question question{.job = *job_, .command = std::move(words)};
+    if (!Ask(question)) return {};
+    constexpr size_t kBytesPerMessage = 100;
+    message_bytes_ += kBytesPerMessage + question.command[1].size() + question.command[2].size();
+    messages_.push_back(std::move(question.command));
+    return question.answer[0];
+  }
+
+  Reply ListKeys(const Words& words) {
+    if (words[1].size() > kv::redis::kPatternBytesMax) return kv::redis::kPatternTooLong;
+    Question question{.job = *job_, .command = words};
+    if (!MayRead() || !Ask(question)) return {};
+    std::set<std::string_view> keys(question.answer.begin(), question.answer.end());
+    for (const auto& [key, entry] : copies_.entries()) {
+      if (!entry.is_used()) continue;
+      keys.erase(key);
+      if (entry.item.has_value() && kv::redis::MatchesGlob(words[1], key)) keys.insert(key);
+    }
+    Reply reply = kv::redis::ArrayHead(keys.size());
+    for (const std::string_view key : keys) reply += kv::redis::Bulk(key);
+    return reply;
+  }
+
+  absl::StatusOr<std::vector<std::string>> Fetch(const std::vector<KeyToCopy>& keys) override {
+    for (const KeyToCopy& one : keys) {
+      if (!copies_.entries().contains(one.key)) further_keys_.insert(one.key);
+    }
+    result_.has_further_keys = !further_keys_.empty();
+    Question question{.job = *job_, .keys = keys};
+    if (MayRead() && Ask(question)) return std::move(question.answer);
+    return absl::Status(error_.code, error_.message);
+  }
+
+  std::vector<std::string> GuessFields(std::string_view name, size_t count) override {
+    return field_guesser_.Guess(name, count);
+  }
+
+  // A wrong guess could lead to keys that the script would never use.
+  bool MayRead() {
+    if (input_.is_guess) GiveUp(Obstacle::kGuess);
+    return !input_.is_guess;
+  }
+
+  void GiveUp(Obstacle obstacle) {
+    result_.obstacle = obstacle;
+    error_ = node::Overloaded("the script must run again");
+  }
+
+  // Pauses until the batch has answered. Returns false after an error.
+  bool Ask(Question& question) {
+    if (!input_.has_permit) input_.has_permit = evaluation_.context_.permits.TryTake(input_.user);
+    if (!input_.has_permit) {
+      GiveUp(Obstacle::kNoPermit);
+      return false;
+    }
+    ++pauses_;
+    question.memory = copies_.memory() + effects_.bytes() + reply_bytes_ + message_bytes_ +
+                      std::max(interpreter_.memory(), kSmallStateBytes) - kSmallStateBytes;
+    const Job::Script before = job_->script;
+    if (before == Job::Script::kRunning) job_->script = Job::Script::kPaused;
+    evaluation_.question_ = &question;
+    interpreter_.Pause([this] { evaluation_.worker_->fiber.Pause(); });
+    evaluation_.question_ = nullptr;
+    job_->script = before;
+    error_ = std::move(question.error);
+    return error_.ok();
+  }
+
+  // Each key becomes a condition of the commit.
+  bool HasTooManyKeys() const {
+    return std::max(copies_.used_keys(), undeclared_.size()) > kv::MaxTxnOperations(*limits_);
+  }
+
+  // Returns why the running job must be discarded, unless the reason lies in its Lua code.
+  std::optional<node::Error> Failure() const {
+    if (!error_.ok()) return error_;
+    if (!copies_.status().ok()) return node::ReplicaFailed(copies_.status());
     std::string what;
-    if (effects_.bytes() > limits.max_command_bytes) {
+    if (effects_.is_too_large()) {
       what = "the writes exceed max-command-size";
-    } else if (effects_.size() > kv::MaxTxnCommands(limits)) {
-      what = absl::StrCat("there are more than ", kv::MaxTxnCommands(limits), " writes");
-    } else if (copies_.bytes_handled() > kHandledBytesLimit) {
+    } else if (effects_.size() > kv::MaxTxnCommands(*limits_)) {
+      what = absl::StrCat("there are more than ", kv::MaxTxnCommands(*limits_), " writes");
+    } else if (message_bytes_ > limits_->max_command_bytes) {
+      what = "the messages exceed max-command-size";
+    } else if (HasTooManyKeys()) {
+      what = absl::StrCat("there are more than ", kv::MaxTxnOperations(*limits_), " keys");
+    } else if (copies_.bytes_handled() + copies_.memory() > kHandledBytesLimit) {
       what = "the commands handle more than 256 MiB";
     } else if (reply_bytes_ > kv::redis::kReplyBytesMax) {
       what = "the replies exceed 10 MiB";
     } else {
       return std::nullopt;
     }
-    return what + "; nothing was written";
+    const bool is_for_slots = effects_.is_too_large() && effects_.has_rewritten();
+    return Discarded(
+        absl::StrCat(what, "; nothing was written", is_for_slots ? kHashTagAdvice : ""));
   }
 
-  Evaluator& evaluator_;
-  kv::redis::KeyCopies& copies_;
+  static constexpr const char* kReadOnly =
+      "-ERR Write commands are not allowed from read-only scripts.\r\n";
+
+  Evaluation& evaluation_;
   const WallTime time_;
-  Effects effects_{copies_, evaluator_.limits_};
-  std::vector<std::string_view> declared_;  // by the running script, ascending
+  BatchInput& input_ = evaluation_.input_;
+  EvaluationResult& result_ = evaluation_.result_;
+  lua::Interpreter& interpreter_ = evaluation_.worker_->interpreter;
+  const SharedLimits& limits_ = evaluation_.context_.limits;
+  Job* job_ = evaluation_.jobs_.front().get();
+  kv::redis::KeyCopies copies_{*this, limits_->max_value_bytes,
+                               static_cast<int64_t>(kv::UnixMillis(time_)), job_->seed};
+  Effects effects_{copies_, limits_};
+  FieldGuesser field_guesser_;
+  std::set<std::string> undeclared_;    // by a script that has named them
+  std::set<std::string> further_keys_;  // than those of the input
+  std::vector<Words> messages_;         // of the running script
+  node::Error error_;                   // of the last question
   uint64_t instructions_ = 0;
   size_t reply_bytes_ = 0;
+  size_t message_bytes_ = 0;
+  int pauses_ = 0;
 };
 
-absl::StatusOr<Evaluation> Evaluator::Evaluate(const Jobs& jobs, BatchInput& input, WallTime now,
-                                               bool checks_all_keys) {
-  kv::redis::KeyCopies copies(limits_->max_value_bytes);
-  std::vector<uint64_t> versions;
-  for (size_t i = 0; i < input.keys.size(); ++i) {
-    FLOTILLA_RETURN_IF_ERROR(copies.Add(input.keys[i], std::exchange(input.copies[i], {})));
-    versions.push_back(copies.CopiedVersion(input.keys[i].key));
+Evaluation::~Evaluation() {
+  while (question_ != nullptr) {
+    question_->error = node::Overloaded("the node is stopping");
+    worker_->fiber.Resume();
   }
-  if (input.incomplete_runs == 0 || versions != input.versions) input.time = now;
-  input.versions = std::move(versions);
-  copies.set_unix_ms(static_cast<int64_t>(kv::UnixMillis(input.time)));
+}
 
-  Evaluation evaluation = BatchRun(*this, copies, input.time).Run(jobs, input);
-  if (copies.is_incomplete()) {
-    if (++input.incomplete_runs >= kRunsBeforeWholeHashes)
-      copies.AskForWholeHashes(kWholeHashBytes);
-    return Evaluation();
+void Evaluation::Continue(WallTime now) {
+  std::vector<std::unique_ptr<Worker>>& idle = context_.idle_workers;
+  if (worker_ != nullptr) {
+    worker_->fiber.Resume();
+  } else {
+    if (idle.empty()) idle.push_back(std::make_unique<Worker>(context_.script_limits));
+    worker_ = std::move(idle.back());
+    idle.pop_back();
+    worker_->fiber.Start([this, now] { Run(*this, now).RunJobs(); });
   }
-  for (size_t i = 0; i < input.keys.size(); ++i) {
-    const std::string& key = input.keys[i].key;
-    if (!checks_all_keys && !copies.WasRead(key)) continue;
-    evaluation.commit.conditions.push_back(
-        {.kind = kv::Condition::Kind::kVersion, .key = key, .version = input.versions[i]});
-  }
-  return evaluation;
+  if (question_ != nullptr) return;
+  // Only the worker that runs next may keep a large state.
+  if (!idle.empty() &&
+      (idle.size() >= kIdleWorkers || idle.back()->interpreter.memory() > kSmallStateBytes))
+    idle.pop_back();
+  idle.push_back(std::move(worker_));
 }
 
 }  // namespace flotilla::server::scripts

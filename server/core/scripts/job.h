@@ -6,6 +6,7 @@
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <span>
 #include <string>
@@ -38,24 +39,31 @@ struct JobResult {
   node::Error error{};
   bool has_run = false;                     // false without an error: a watched key has changed
   std::vector<kv::redis::Reply> replies{};  // one for each step
+  // The PUBLISH commands of the scripts, by step. They stay here if the commit fails.
+  std::map<size_t, std::vector<kv::redis::Words>> messages{};
 };
 
 // While a job is evaluated on the script thread, the executor changes only its atomic members.
 struct Job {
+  enum class Script : uint8_t { kRunning, kPaused, kNone };
+
   std::vector<Step> steps;
   std::vector<kv::redis::WatchedKey> watched;
   bool resp3 = false;
+  uint32_t database = 0;  // of all its keys
   std::shared_ptr<AuthContext> auth;
+  // Answers a PUBLISH without sending it. Like `done`, it runs on the executor.
+  absl::AnyInvocable<node::Error(const kv::redis::Words&, kv::redis::Reply&)> preview_publish;
   absl::AnyInvocable<void(JobResult)> done;
 
   // The runner sets the rest.
-  std::vector<std::string> keys;  // all that it may use, ascending
-  // Those by which `keys` was chosen. A raised limit would allow a key that was not copied.
-  const kv::Limits* limits = nullptr;
+  std::vector<std::string> keys;       // the declared ones, ascending
+  const kv::Limits* limits = nullptr;  // at its arrival
   MonoTime deadline;
   uint64_t seed = 0;
   bool runs_alone = false;  // it may be the one for which its batch was refused
-  std::atomic<bool> is_running = false;
+  int conflicts = 0;
+  std::atomic<Script> script = Script::kNone;
   std::atomic<bool> is_killed = false;
 };
 

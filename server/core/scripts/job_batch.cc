@@ -3,9 +3,7 @@
 #include <algorithm>
 #include <chrono>
 #include <string>
-#include <string_view>
 
-#include "base/check.h"
 #include "base/limit.h"
 #include "kv/command.h"
 #include "kv/expiry.h"
@@ -20,8 +18,18 @@ namespace {
 constexpr size_t kCopiedBytesLimit = 32 << 20;
 // Refusing less than this would save next to nothing.
 constexpr size_t kLittleMemory = 4 << 10;
-// The hash may be changing so fast that each run needs other fields.
-FLOTILLA_LIMIT(int, kIncompleteRunsBeforeReserving, 2, 1);
+// How long a running script may keep a key reserved that its user may not write.
+constexpr Duration kReaderReservationLimit = 250ms;
+FLOTILLA_LIMIT(Duration, kDeadlockWait, 40ms, 10ms);
+
+node::Error Killed() {
+  return node::InvalidRequest(
+      absl::InvalidArgumentError("Script killed by user with SCRIPT KILL..."));
+}
+
+node::Error NoMemory() {
+  return node::Overloaded("scripts and unread replies use up request.max-answer-size");
+}
 
 node::Error TooMuchData() {
   return node::InvalidRequest(
@@ -38,105 +46,149 @@ bool DependsOnCommands(const node::Error& error) {
           error.reason == kQuotaExceeded);
 }
 
-JobBatch::JobBatch(const BatchContext& context, const Jobs& jobs, Done done)
-    : context_(context), jobs_(jobs), done_(std::move(done)) {
-  std::vector<std::pair<sharding::Slot, std::string_view>> keys;
+JobBatch::JobBatch(const BatchContext& context, const Jobs& jobs, ExpectedReads& expected,
+                   bool reserves, Done done)
+    : context_(context),
+      jobs_(jobs),
+      expected_(expected),
+      reserves_(reserves),
+      done_(std::move(done)) {
+  std::vector<kv::redis::KeyToCopy>& keys = input_.keys = expected.List();
+  size_t room = kv::MaxTxnOperations(*oldest_.limits);
+  for (const auto& job : jobs) room -= std::min(room, job->keys.size());
+  keys.resize(std::min(keys.size(), room));
+  has_expected_reads_ = !keys.empty();
   for (const auto& job : jobs) {
-    for (const std::string& key : job->keys) keys.emplace_back(sharding::SlotOf(key), key);
-    for (const Step& step : job->steps) is_read_only_ &= step.kind == Step::Kind::kReadOnlyScript;
+    for (const std::string& key : job->keys) keys.push_back({key});
+    for (const Step& step : job->steps) {
+      checks_first_ &= step.kind == Step::Kind::kReadOnlyScript;
+      has_script_ |= step.script != nullptr;
+    }
   }
-  std::ranges::sort(keys);
-  keys.erase(std::ranges::unique(keys).begin(), keys.end());
-  for (const auto& [slot, key] : keys) input_.keys.push_back({std::string(key)});
-  input_.copies.resize(keys.size());
-  is_in_one_slot_ = !keys.empty() && keys.front().first == keys.back().first;
+  // A script that needs other data in each run succeeds only if it runs under the reservation.
+  if (oldest_.conflicts >= 2 && oldest_.conflicts % 2 == 0) checks_first_ = false;
+  kv::redis::SortBySlot(keys);
+  is_in_one_slot_ =
+      !keys.empty() && sharding::SlotOf(keys.front().key) == sharding::SlotOf(keys.back().key);
 }
 
 // The gateway would refuse a batch only after it has used the script thread, if at all.
 std::optional<node::Error> JobBatch::Admit() {
   Guard* const guard = gateway_.guard();
-  UserQuota* const quota =
-      guard == nullptr ? nullptr : guard->LimitedQuotaOf(jobs_.front()->auth->user());
+  UserQuota* const quota = guard == nullptr ? nullptr : guard->LimitedQuotaOf(input_.user);
   if (quota == nullptr) return std::nullopt;
   // Jobs with keys are counted with their first call.
-  const size_t requests = input_.keys.empty() ? jobs_.size() : 0;
+  const size_t requests =
+      input_.keys.empty() && !std::exchange(is_charged_, true) ? jobs_.size() : 0;
   return ChargeJointly(*admission_, *quota, requests, /*bytes=*/0, gateway_.clock().Now());
 }
 
-void JobBatch::Start(bool reserves) {
+void JobBatch::Start() {
   if (Admit().has_value())
     return gateway_.executor().Post(lifetime_.Guard([this] { Fail(*admission_->refusal); }));
-  if (input_.keys.empty() || (!reserves && GuessKeys())) return Evaluate();
-  if (!reserves || reservation_.has_value()) return Read();
+  input_.is_guess = !reserves_ && GuessKeys();
+  if (input_.keys.empty() || input_.is_guess) return Evaluate();
+  if (!reserves_) return ReadInput();
   std::vector<std::string> keys;
   for (const kv::redis::KeyToCopy& one : input_.keys) keys.push_back(one.key);
-  reservation_.emplace(gateway_.node(), gateway_.clock(), context_.random, std::move(keys));
-  reservation_->Acquire([this] { Read(); });
+  reservation_.emplace(gateway_.node(), gateway_.clock(), context_.random, oldest_.database,
+                       std::move(keys));
+  reservation_->Acquire([this] { ReadInput(); });
 }
 
 bool JobBatch::GuessKeys() {
-  if (!is_in_one_slot_ || is_read_only_ || input_.incomplete_runs > 0 ||
-      !context_.guesser.ShouldGuess(gateway_.clock().Now()))
+  if (!is_in_one_slot_ || checks_first_ || has_expected_reads_ || input_.has_permit ||
+      !guesser_.ShouldGuess(gateway_.clock().Now()))
     return false;
   const auto now_ms = static_cast<int64_t>(kv::UnixMillis(gateway_.clock().WallNow()));
-  for (size_t i = 0; i < input_.keys.size(); ++i) {
-    std::optional<std::string> guess = context_.guesser.Guess(input_.keys[i].key, now_ms);
+  for (const kv::redis::KeyToCopy& one : input_.keys) {
+    std::optional<std::string> guess = guesser_.Guess(one.key, now_ms);
     if (!guess.has_value()) return false;
-    input_.copies[i] = *std::move(guess);
+    input_.copies.push_back(*std::move(guess));
   }
-  is_guessing_ = true;
   return true;
 }
 
 void JobBatch::AbandonGuess() {
-  is_guessing_ = false;
-  context_.guesser.OnBadGuess();
-  evaluation_ = Evaluation();
+  input_.is_guess = false;
+  guesser_.OnBadGuess();
+  evaluation_.reset();
   account_.Release(account_.held());
-  Read();
+  ReadInput();
 }
 
 Caller JobBatch::NextCaller() {
-  return {context_.policy, *jobs_.front()->auth, admission_,
-          std::exchange(is_charged_, true) ? 1 : jobs_.size()};
+  return {.policy = context_.policy,
+          .auth = *oldest_.auth,
+          .joint = admission_,
+          .shared_by = std::exchange(is_charged_, true) ? 1 : jobs_.size(),
+          .keyspace = oldest_.database};
 }
 
-void JobBatch::Read() {
-  const Clock& clock = gateway_.clock();
+Caller JobBatch::NextReader() {
   Caller reader = NextCaller();
   // The oldest job's deadline must leave the others a chance.
-  reader.deadline = std::max(jobs_.front()->deadline, clock.Now() + std::chrono::seconds(1));
-  const std::vector<kv::redis::KeyToCopy>& keys = input_.keys;
-  for (size_t next = 0; next < keys.size(); ++reads_left_) {
+  reader.deadline = std::max(oldest_.deadline, gateway_.clock().Now() + std::chrono::seconds(1));
+  return reader;
+}
+
+void JobBatch::ReadInput() {
+  copied_bytes_ = 0;
+  Read(input_.keys,
+       [this, start = gateway_.clock().Now()](node::Error error, std::vector<std::string> copies) {
+         if (!error.ok()) return OnInputError(std::move(error));
+         read_time_ = gateway_.clock().Now() - start;
+         input_.copies = std::move(copies);
+         checks_first_ ? CheckCopies() : Evaluate();
+       });
+}
+
+// The error may concern a key that these jobs do not use.
+void JobBatch::OnInputError(node::Error error) {
+  if (!has_expected_reads_) return Fail(std::move(error));
+  expected_.Clear();
+  Finish({});
+}
+
+void JobBatch::Read(const std::vector<kv::redis::KeyToCopy>& keys, OnCopies done) {
+  reading_ = std::make_unique<Reading>();
+  reading_->done = std::move(done);
+  reading_->copies.resize(keys.size());
+  const Caller reader = NextReader();
+  const uint64_t unix_ms = kv::UnixMillis(gateway_.clock().WallNow());
+  for (size_t next = 0; next < keys.size(); ++reading_->slots_left) {
     const size_t first = next;
     const sharding::Slot slot = sharding::SlotOf(keys[first].key);
-    kv::redis::CopyKeys copy{.keys = {keys[next++]}, .unix_ms = kv::UnixMillis(clock.WallNow())};
+    kv::redis::CopyKeys copy{.keys = {keys[next++]}, .unix_ms = unix_ms};
     while (next < keys.size() && sharding::SlotOf(keys[next].key) == slot)
       copy.keys.push_back(keys[next++]);
     context_.shards.Read(reader, {.operation = std::move(copy)}, node::ReadLevel::kLinearizable,
-                         lifetime_.Guard([this, first](node::ReadReply reply) {
-                           OnCopies(first, std::move(reply));
+                         reading_->lifetime.Guard([this, first](node::ReadReply reply) {
+                           OnSlotRead(first, std::move(reply));
                          }));
   }
 }
 
-void JobBatch::OnCopies(size_t first, node::ReadReply reply) {
-  if (read_error_.ok()) read_error_ = std::move(reply.error);
+void JobBatch::OnSlotRead(size_t first, node::ReadReply reply) {
+  node::Error& error = reading_->error;
+  if (error.ok()) error = std::move(reply.error);
   for (std::optional<kv::Row>& row : reply.result.rows) {
-    if (read_error_.ok()) read_error_ = TakeMemory(row->value.size());
-    if (read_error_.ok()) input_.copies.at(first++) = std::move(row->value);
+    reading_->bytes += row->value.size();
+    if (error.ok() && copied_bytes_ + reading_->bytes > kCopiedBytesLimit) error = TooMuchData();
+    if (error.ok()) error = TakeMemory(row->value.size());
+    if (error.ok()) reading_->copies.at(first++) = std::move(row->value);
   }
-  if (--reads_left_ > 0) return;
-  if (!read_error_.ok()) return Fail(read_error_);
-  is_read_only_ ? CheckCopies() : Evaluate();
+  if (--reading_->slots_left > 0) return;
+  const std::unique_ptr<Reading> reading = std::move(reading_);
+  if (error.ok()) copied_bytes_ += reading->bytes;
+  reading->done(std::move(error), std::move(reading->copies));
 }
 
 // Scripts that may not write need only copies of one moment. Their reservation ends before they
-// run, or a user who may only read could hold up the writers with a slow script.
+// run, so that a slow one does not hold up the writers.
 void JobBatch::CheckCopies() {
   if (is_in_one_slot_) {
-    if (reservation_.has_value()) reservation_->Release();
-    reservation_.reset();
+    Release();
     return Evaluate();
   }
   kv::TxnBody check;
@@ -146,7 +198,7 @@ void JobBatch::CheckCopies() {
                                 .version = kv::redis::VersionOfCopy(input_.copies[i])});
   }
   Commit(std::move(check), [this](const node::WriteReply& checked) {
-    if (!checked.error.ok()) return Fail(checked.error);
+    if (!checked.error.ok()) return OnInputError(checked.error);
     if (!checked.result.conditions_held) return Finish({.had_conflict = true});
     reservation_.reset();
     Evaluate();
@@ -154,44 +206,118 @@ void JobBatch::CheckCopies() {
 }
 
 node::Error JobBatch::TakeMemory(size_t bytes) {
-  if (account_.held() + bytes > kCopiedBytesLimit) return TooMuchData();
-  if (account_.held() + bytes > kLittleMemory && bytes > gateway_.budget().free() / 2) {
-    return node::Overloaded("scripts and unread replies use up request.max-answer-size");
-  }
+  if (account_.held() + bytes > kLittleMemory && bytes > gateway_.budget().free() / 2)
+    return NoMemory();
   account_.Take(bytes);
   return {};
 }
 
 void JobBatch::Evaluate() {
-  auto evaluate = [this, &clock = gateway_.clock()] {
+  if (reservation_.has_value() && !MayHoldReservation())
+    reader_timer_ = ReleaseAfter(kReaderReservationLimit);
+  evaluation_.emplace(context_.evaluations, jobs_, input_);
+  Continue();
+}
+
+void JobBatch::Continue() {
+  auto work = [this, &clock = gateway_.clock()] {
     // A queue of slow scripts must not outlast their callers.
-    const bool is_late = clock.Now() >= jobs_.front()->deadline;
-    evaluation_ = is_late
-                      ? Evaluation()
-                      : context_.evaluator.Evaluate(jobs_, input_, clock.WallNow(),
-                                                    /*checks_all_keys=*/reservation_.has_value());
+    if (evaluation_->question() != nullptr || clock.Now() < oldest_.deadline)
+      evaluation_->Continue(clock.WallNow());
   };
-  context_.script_thread.Run(jobs_.front()->auth->user(), evaluate, [this] { OnEvaluated(); });
+  context_.script_thread.Run(input_.user, work, [this] {
+    account_.Release(account_.held());
+    Question* const question = evaluation_->question();
+    question != nullptr ? OnQuestion(*question) : OnEvaluated();
+  });
+}
+
+void JobBatch::OnQuestion(Question& question) {
+  if (question.job.is_killed) return Answer(Killed());
+  if (gateway_.clock().Now() >= question.job.deadline)
+    return Answer(node::Overloaded("the command has not got all its data within its timeout"));
+  // Paused scripts leave a quarter of the budget to the replies of others.
+  account_.Take(question.memory);
+  if (question.memory > kLittleMemory && gateway_.budget().free() < gateway_.budget().used() / 3)
+    return Answer(NoMemory());
+  const bool searches = question.keys.empty() && question.command[0] == "keys";
+  if (question.keys.empty() && !searches) {
+    kv::redis::Reply reply;
+    const node::Error refusal = question.job.preview_publish(question.command, reply);
+    return Answer(refusal, {reply});
+  }
+  is_answering_ = true;
+  if (searches || evaluation_->result().has_further_keys) WatchForDeadlock();
+  auto done = [this](node::Error error, std::vector<std::string> answer) {
+    Answer(std::move(error), std::move(answer));
+  };
+  if (!searches) return Read(question.keys, done);
+  search_ = std::make_unique<KeySearch>(context_.shards, NextReader(), question.command[1], done);
+  search_->Start(oldest_.limits->max_key_bytes);
+}
+
+void JobBatch::Answer(node::Error error, std::vector<std::string> answer) {
+  is_answering_ = false;
+  reading_.reset();
+  search_.reset();
+  Cancel(deadlock_timer_);
+  Question& question = *evaluation_->question();
+  question.error = std::move(error);
+  question.answer = std::move(answer);
+  Continue();
+}
+
+void JobBatch::OnKill() {
+  if (is_answering_ && evaluation_->question()->job.is_killed) Answer(Killed());
 }
 
 void JobBatch::OnEvaluated() {
-  account_.Release(account_.held());
-  if (!evaluation_.ok()) return Fail(node::ReplicaFailed(evaluation_.status()));
-  if (evaluation_->results.empty()) {
-    if (gateway_.clock().Now() >= jobs_.front()->deadline) return Finish({});
-    return Start(/*reserves=*/input_.incomplete_runs >= kIncompleteRunsBeforeReserving);
-  }
-  const kv::TxnBody& commit = evaluation_->commit;
+  using enum EvaluationResult::Obstacle;
+  ReturnPermit();
+  Cancel(reader_timer_);
+  const EvaluationResult& result = evaluation_->result();
+  if (result.obstacle == kChangedKey) return OnConflict();
+  if (result.obstacle == kNoPermit) return AwaitPermit();
+  if (result.jobs.empty()) return Finish({});
+  const bool writes = !result.commit.call.commands.empty();
   // A read checks a guess more cheaply than a commit without writes.
-  if (is_guessing_ && (commit.call.commands.empty() || evaluation_->has_read_ttl))
+  if (input_.is_guess && (!writes || result.has_read_ttl || result.obstacle == kGuess))
     return AbandonGuess();
-  if (node::Error full = TakeMemory(evaluation_->bytes); !full.ok()) return Fail(std::move(full));
-  // The keys of one slot are from one moment after all jobs had arrived. Those of several slots are
+  if (node::Error full = TakeMemory(result.bytes); !full.ok()) return Fail(std::move(full));
+  // The keys of one read are from one moment after all jobs had arrived. Those of several reads are
   // known to fit together only once the commit has checked them, even if a script has failed.
-  const auto needs_check = [&] { return !is_read_only_ && commit.Slots().size() > 1; };
-  if (commit.call.commands.empty() && !needs_check()) return Succeed();
-  Commit(std::move(evaluation_->commit),
-         [this](const node::WriteReply& reply) { OnCommitted(reply); });
+  const auto needs_check = [&] {
+    if (result.has_further_keys) return result.commit.conditions.size() > 1;
+    return !checks_first_ && result.commit.Slots().size() > 1;
+  };
+  writes || needs_check() ? CommitEffects() : Succeed();
+}
+
+void JobBatch::AwaitPermit() {
+  Release();
+  evaluation_.reset();
+  context_.evaluations.permits.Take(input_.user, [this] {
+    input_.has_permit = true;
+    Start();
+  });
+}
+
+void JobBatch::ReturnPermit() {
+  if (std::exchange(input_.has_permit, false)) context_.evaluations.permits.Return(input_.user);
+}
+
+void JobBatch::CommitEffects() {
+  EvaluationResult& result = evaluation_->result();
+  std::vector<kv::Condition>& conditions = result.commit.conditions;
+  const size_t most = kv::MaxTxnOperations(*context_.evaluations.limits);
+  // No commit can check the keys of a job that has failed for their number.
+  if (conditions.size() > most && !result.jobs[0].error.ok()) return Succeed();
+  if (conditions.size() + result.unread.size() > most) Release();
+  // The commit ends the reservation in the shards of its keys.
+  if (reservation_.has_value())
+    conditions.insert(conditions.end(), result.unread.begin(), result.unread.end());
+  if (result.has_further_keys) WatchForDeadlock();
+  Commit(std::move(result.commit), [this](const node::WriteReply& reply) { OnCommitted(reply); });
 }
 
 void JobBatch::Commit(kv::TxnBody commit, node::WriteDone done) {
@@ -210,29 +336,67 @@ void JobBatch::OnCommitted(const node::WriteReply& reply) {
   // With the true keys, the scripts might not have made the write that was refused.
   const bool is_refused =
       reply.error.ok() ? !reply.result.conditions_held : DependsOnCommands(reply.error);
-  if (is_guessing_ && is_refused) return AbandonGuess();
-  const std::vector<JobResult>& results = evaluation_->results;
-  if (!reply.error.ok()) return Finish({reply.error, results.size()});
-  if (reply.result.code != kv::ResultCode::kOk) return Finish({TooMuchData(), results.size()});
-  if (!reply.result.conditions_held) return Finish({.had_conflict = true});
+  if (input_.is_guess && is_refused) return AbandonGuess();
+  EvaluationResult& result = evaluation_->result();
+  if (!reply.error.ok()) return Finish({reply.error, std::move(result.jobs)});
+  if (reply.result.code != kv::ResultCode::kOk)
+    return Finish({TooMuchData(), std::move(result.jobs)});
+  if (!reply.result.conditions_held) return OnConflict();
   reservation_.reset();
-  if (is_guessing_) context_.guesser.OnGoodGuess();
-  if (is_in_one_slot_ && evaluation_->last_written.has_value()) {
-    evaluation_->items[*evaluation_->last_written]->version = reply.result.version;
-  }
+  if (input_.is_guess) guesser_.OnGoodGuess();
+  if (result.last_written.has_value())
+    result.items[*result.last_written]->version = reply.result.version;
   Succeed();
 }
 
+// Otherwise a user who may only read could hold up the writers with a slow script.
+bool JobBatch::MayHoldReservation() const {
+  const Guard* const guard = gateway_.guard();
+  return !has_script_ || guard == nullptr ||
+         std::ranges::all_of(input_.keys, [&](const kv::redis::KeyToCopy& one) {
+           return guard->Allows(input_.user, node::Action::kWrite, one.key, oldest_.database);
+         });
+}
+
+// A key outside the reservation may be locked by someone who waits for a reserved one. The batch
+// then gives way, and after a conflict reserves both keys in the order of their slots.
+void JobBatch::WatchForDeadlock() {
+  if (!reservation_.has_value()) return;
+  const Duration wait = std::max(kDeadlockWait, 4 * read_time_);
+  deadlock_timer_ = ReleaseAfter(wait * (1 << std::clamp(oldest_.conflicts - 1, 0, 5)));
+}
+
+TimerId JobBatch::ReleaseAfter(Duration wait) {
+  return gateway_.executor().PostAt(gateway_.clock().Now() + wait,
+                                    lifetime_.Guard([this] { Release(); }));
+}
+
+void JobBatch::Cancel(TimerId& timer) {
+  if (timer != 0) gateway_.executor().Cancel(std::exchange(timer, 0));
+}
+
+void JobBatch::Release() {
+  if (reservation_.has_value()) reservation_->Release();
+  reservation_.reset();
+}
+
 void JobBatch::Succeed() {
-  for (size_t i = 0; i < evaluation_->items.size(); ++i) {
-    context_.guesser.Remember(input_.keys[i].key, evaluation_->items[i]);
-  }
-  Finish({.results = std::move(evaluation_->results)});
+  EvaluationResult& result = evaluation_->result();
+  for (size_t i = 0; i < result.items.size(); ++i)
+    guesser_.Remember(input_.keys[i].key, result.items[i]);
+  expected_.OnSuccess(std::move(result.used));
+  Finish({.results = std::move(result.jobs)});
+}
+
+void JobBatch::OnConflict() {
+  expected_.OnConflict(std::move(evaluation_->result().used));
+  Finish({.had_conflict = true});
 }
 
 void JobBatch::Finish(BatchResult result) {
-  FLOTILLA_CHECK_EQ(reads_left_, 0U);
-  if (reservation_.has_value()) reservation_->Release();
+  Cancel(deadlock_timer_);
+  Release();
+  ReturnPermit();
   std::exchange(done_, nullptr)(std::move(result));
 }
 

@@ -1,7 +1,9 @@
 // One attempt to run some jobs and commit their effects together.
 //
 //   (reserve) --> read --> evaluate --> commit, if the versions are unchanged
-//                  ^----------'  fields of a large hash were missing
+//                          |  ^
+//                          v  |
+//                  fetch a key, a field or a page
 //
 // A batch within one slot may guess its keys in place of the first read.
 #ifndef FLOTILLA_SERVER_CORE_SCRIPTS_JOB_BATCH_H_
@@ -10,17 +12,20 @@
 #include <cstddef>
 #include <memory>
 #include <optional>
+#include <span>
+#include <string>
 #include <utility>
 #include <vector>
 
 #include "absl/functional/any_invocable.h"
-#include "absl/status/statusor.h"
 #include "base/lifetime.h"
 #include "base/random.h"
 #include "server/core/gateway/shard_caller.h"
 #include "server/core/scripts/evaluation.h"
+#include "server/core/scripts/expected_reads.h"
 #include "server/core/scripts/job.h"
 #include "server/core/scripts/key_guesser.h"
+#include "server/core/scripts/key_search.h"
 #include "server/core/scripts/reservation.h"
 #include "server/core/scripts/script_thread.h"
 
@@ -30,16 +35,15 @@ namespace flotilla::server::scripts {
 struct BatchContext {
   ShardCaller& shards;
   const CallPolicy& policy;
-  Evaluator& evaluator;
+  EvaluationContext& evaluations;
   ScriptThread& script_thread;
   Random& random;
-  KeyGuesser& guesser;
+  std::span<KeyGuesser> guessers;  // by database
 };
 
 struct BatchResult {
-  node::Error error{};  // it applies to the first `failed_jobs`
-  size_t failed_jobs = 0;
-  // Without an error, those of the first jobs. The other jobs had no effect.
+  node::Error error{};  // it replaces the replies in `results`
+  // Those of the first jobs. The other jobs had no effect.
   std::vector<JobResult> results{};
   bool had_conflict = false;
 };
@@ -52,49 +56,87 @@ class JobBatch {
  public:
   using Done = absl::AnyInvocable<void(BatchResult)>;
 
-  // The jobs belong to one user, and stay unchanged until `done`.
-  JobBatch(const BatchContext& context, const Jobs& jobs, Done done);
+  // The jobs have one user and one database, and stay unchanged until `done`.
+  JobBatch(const BatchContext& context, const Jobs& jobs, ExpectedReads& expected, bool reserves,
+           Done done);
 
   // `done` runs later.
-  void Start(bool reserves);
+  void Start();
+  // Stops waiting for what a killed script has asked.
+  void OnKill();
 
  private:
+  using OnCopies = absl::AnyInvocable<void(node::Error error, std::vector<std::string> copies)>;
+  struct Reading {
+    OnCopies done;
+    std::vector<std::string> copies;
+    size_t slots_left = 0;
+    size_t bytes = 0;
+    node::Error error;
+    Lifetime lifetime;
+  };
+
   // Returns the refusal if the user is over a rate limit.
   std::optional<node::Error> Admit();
   // Returns false if the keys must be read.
   bool GuessKeys();
   void AbandonGuess();
-  void Read();
-  void OnCopies(size_t first, node::ReadReply reply);
+  void ReadInput();
+  void OnInputError(node::Error error);
+  void Read(const std::vector<kv::redis::KeyToCopy>& keys, OnCopies done);
+  void OnSlotRead(size_t first, node::ReadReply reply);
   void CheckCopies();
   void Evaluate();
+  void Continue();
+  void OnQuestion(Question& question);
+  void Answer(node::Error error, std::vector<std::string> answer = {});
   void OnEvaluated();
+  void AwaitPermit();
+  void ReturnPermit();
+  void CommitEffects();
   void Commit(kv::TxnBody commit, node::WriteDone done);
   void OnCommitted(const node::WriteReply& reply);
+  bool MayHoldReservation() const;
+  void WatchForDeadlock();
+  TimerId ReleaseAfter(Duration wait);
+  void Cancel(TimerId& timer);
+  void Release();
   // Counts memory in the budget for answers. Returns the refusal if there is no room for it.
   node::Error TakeMemory(size_t bytes);
   void Succeed();
-  void Fail(node::Error error) { Finish({std::move(error), jobs_.size()}); }
+  void OnConflict();
+  void Fail(node::Error error) { Finish({std::move(error), std::vector<JobResult>(jobs_.size())}); }
   void Finish(BatchResult result);
   Caller NextCaller();
+  Caller NextReader();
 
   const BatchContext& context_;
   Gateway& gateway_ = context_.shards.gateway();
   const Jobs& jobs_;
+  const Job& oldest_ = *jobs_.front();
+  KeyGuesser& guesser_ = context_.guessers[oldest_.database];
+  ExpectedReads& expected_;
+  const bool reserves_;
   Done done_;
   // Otherwise the read could use up a rate limit each time, and leave nothing for the commit.
   const std::shared_ptr<JointAdmission> admission_ = std::make_shared<JointAdmission>();
   AnswerAccount account_{gateway_.budget()};
   std::optional<Reservation> reservation_;
+  TimerId reader_timer_ = 0;
+  TimerId deadlock_timer_ = 0;
+  Duration read_time_{};  // of the input
   bool is_in_one_slot_ = false;
-  bool is_read_only_ = true;  // all steps are scripts that may not write
-  bool is_guessing_ = false;
-  bool is_charged_ = false;  // each job has counted towards its user's rate limit
-  size_t reads_left_ = 0;
-  node::Error read_error_;
-  // The script thread uses these two during an evaluation.
-  BatchInput input_;
-  absl::StatusOr<Evaluation> evaluation_;
+  bool has_expected_reads_ = false;
+  bool has_script_ = false;
+  bool checks_first_ = true;  // the input is checked before the evaluation
+  bool is_charged_ = false;   // each job has counted towards its user's rate limit
+  bool is_answering_ = false;
+  size_t copied_bytes_ = 0;
+  std::unique_ptr<Reading> reading_;
+  std::unique_ptr<KeySearch> search_;
+  // The script thread uses these two while the evaluation runs.
+  BatchInput input_{oldest_.auth->user()};
+  std::optional<Evaluation> evaluation_;
   Lifetime lifetime_;
 };
 

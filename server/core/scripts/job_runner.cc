@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <utility>
 
 #include "base/limit.h"
 #include "kv/commands/validator.h"
@@ -56,9 +57,9 @@ node::Error RefuseToStart(const Job& job, MonoTime now, const kv::Limits& limits
 JobRunner::JobRunner(ShardCaller& shards, const CallPolicy& policy, const Options& options)
     : limits_(options.limits),
       random_(options.seed),
-      evaluator_(options.limits, options.keyless, options.script_limits),
+      evaluations_{options.limits, options.keyless, options.script_limits},
       script_thread_(options.sequences, shards.gateway().executor(), shards.gateway().clock()),
-      context_{shards, policy, evaluator_, script_thread_, random_, guesser_} {}
+      context_{shards, policy, evaluations_, script_thread_, random_, guessers_} {}
 
 void JobRunner::Run(std::unique_ptr<Job> job) {
   job->limits = &*limits_;
@@ -67,10 +68,12 @@ void JobRunner::Run(std::unique_ptr<Job> job) {
   for (const std::string& key : job->keys) slots.push_back(sharding::SlotOf(key));
   SortUnique(slots);
   const MonoTime now = context_.shards.gateway().clock().Now();
-  context_.shards.gateway().key_sampler().CountScript(job->keys, job->auth->user(), now);
+  context_.shards.gateway().key_sampler().CountScript(job->keys, job->database, job->auth->user(),
+                                                      now);
   job->deadline = now + context_.policy.timeout;
   job->seed = random_.Next();
-  const auto [place, is_new] = queues_.try_emplace({std::move(slots), job->auth->user()});
+  const auto [place, is_new] =
+      queues_.try_emplace({std::move(slots), job->database, job->auth->user()});
   place->second.waiting.push_back(std::move(job));
   if (!is_new) return;
   // The jobs that arrive in this turn join the batch.
@@ -102,20 +105,25 @@ void JobRunner::StartBatch(Queues::iterator place) {
   }
   const bool reserves = queue.batches_to_reserve > 0;
   if (reserves) --queue.batches_to_reserve;
-  queue.batch.emplace(context_, queue.running,
+  queue.batch.emplace(context_, queue.running, queue.expected, reserves,
                       [this, place](BatchResult batch) { OnBatchDone(place, std::move(batch)); });
-  queue.batch->Start(reserves);
+  queue.batch->Start();
 }
 
 void JobRunner::OnBatchDone(Queues::iterator place, BatchResult batch) {
   Queue& queue = place->second;
   queue.batch.reset();
   Jobs jobs = std::exchange(queue.running, {});
-  if (batch.had_conflict) queue.batches_to_reserve = kBatchesToReserve;
+  if (batch.had_conflict) {
+    queue.batches_to_reserve = kBatchesToReserve;
+    ++jobs.front()->conflicts;
+  }
   if (jobs.size() > 1 && DependsOnCommands(batch.error)) {
     for (const auto& job : jobs) job->runs_alone = true;
+    batch.results.clear();
   } else if (!batch.error.ok()) {
-    batch.results.assign(batch.failed_jobs, {batch.error});
+    for (JobResult& result : batch.results)
+      result = {.error = batch.error, .messages = std::move(result.messages)};
   }
   for (; jobs.size() > batch.results.size(); jobs.pop_back()) {
     queue.waiting.push_front(std::move(jobs.back()));
@@ -125,12 +133,19 @@ void JobRunner::OnBatchDone(Queues::iterator place, BatchResult batch) {
 }
 
 bool JobRunner::Kill(absl::FunctionRef<bool(const std::string& user)> may_kill) {
-  for (const auto& [name, queue] : queues_) {
-    for (const auto& job : queue.running) {
-      if (!job->is_running || !may_kill(name.second)) continue;
-      job->is_killed = true;
-      return true;
+  std::multimap<std::pair<Job::Script, MonoTime>, std::pair<Job*, Queues::iterator>> scripts;
+  for (auto queue = queues_.begin(); queue != queues_.end(); ++queue) {
+    for (const auto& job : queue->second.running) {
+      const Job::Script state = job->script;
+      if (state != Job::Script::kNone) scripts.insert({{state, job->deadline}, {job.get(), queue}});
     }
+  }
+  for (const auto& [order, script] : scripts) {
+    const auto [job, queue] = script;
+    if (!may_kill(std::get<std::string>(queue->first))) continue;
+    job->is_killed = true;
+    queue->second.batch->OnKill();
+    return true;
   }
   return false;
 }

@@ -1,16 +1,17 @@
-// Runs the jobs of a node's Redis connections (decision 40). Those of one user and the same slots
-// wait in one queue, so they never conflict with each other. All that have queued form the next
-// batch, which makes a busy key fast.
+// Runs the jobs of a node's Redis connections (decision 40). Those of one user, database and
+// declared slots wait in one queue, so they never conflict with each other. All that have queued
+// form the next batch, which makes a busy key fast.
 #ifndef FLOTILLA_SERVER_CORE_SCRIPTS_JOB_RUNNER_H_
 #define FLOTILLA_SERVER_CORE_SCRIPTS_JOB_RUNNER_H_
 
+#include <array>
 #include <cstdint>
 #include <deque>
 #include <map>
 #include <memory>
 #include <optional>
 #include <string>
-#include <utility>
+#include <tuple>
 #include <vector>
 
 #include "absl/functional/function_ref.h"
@@ -42,25 +43,27 @@ class JobRunner {
   // The caller has checked the user's permissions. `done` runs later. Jobs of one queue take
   // effect in the order of these calls.
   void Run(std::unique_ptr<Job> job);
-  // Ends the running job, if `may_kill` accepts its user. Returns whether there was such a job.
+  // Ends the running script, or else the oldest paused one, of a user whom `may_kill` accepts.
+  // Returns whether there was one.
   bool Kill(absl::FunctionRef<bool(const std::string& user)> may_kill);
 
  private:
   struct Queue {
     std::deque<std::unique_ptr<Job>> waiting;
     Jobs running;
+    ExpectedReads expected;
     std::optional<JobBatch> batch;
     int batches_to_reserve = 0;
   };
-  using Queues = std::map<std::pair<std::vector<sharding::Slot>, std::string>, Queue>;
+  using Queues = std::map<std::tuple<std::vector<sharding::Slot>, uint32_t, std::string>, Queue>;
 
   void StartBatch(Queues::iterator place);
   void OnBatchDone(Queues::iterator place, BatchResult batch);
 
   const SharedLimits limits_;
   Random random_;
-  KeyGuesser guesser_;
-  Evaluator evaluator_;
+  std::array<KeyGuesser, kv::kDatabaseCount> guessers_;
+  EvaluationContext evaluations_;
   Queues queues_;               // each has a running batch, or is about to start one
   ScriptThread script_thread_;  // it ends before the batches are destroyed
   const BatchContext context_;

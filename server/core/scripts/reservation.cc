@@ -18,10 +18,11 @@ FLOTILLA_LIMIT(Duration, kReservationStepLimit, 2s, 1600ms);
 
 }  // namespace
 
-Reservation::Reservation(node::Node& node, const Clock& clock, Random& random,
+Reservation::Reservation(node::Node& node, const Clock& clock, Random& random, uint32_t database,
                          std::vector<std::string> keys)
     : node_(node),
       clock_(clock),
+      database_(database),
       remaining_{.reserved_keys = std::move(keys)},
       id_{remaining_.Home(), random.Next() | kv::TxnId::kFirstReservation} {}
 
@@ -50,7 +51,8 @@ void Reservation::Release() {
 
 void Reservation::Send(kv::Operation step, node::WriteDone done) {
   node_.Write({.context = node::NodeRequestUntil(clock_.Now() + kReservationStepLimit),
-               .command = MakeBytes(kv::EncodeCommand({.operation = std::move(step)}))},
+               .command = MakeBytes(
+                   kv::EncodeCommand({.keyspace = database_, .operation = std::move(step)}))},
               std::move(done));
 }
 

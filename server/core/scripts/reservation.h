@@ -21,7 +21,8 @@ namespace flotilla::server::scripts {
 class Reservation {
  public:
   // `keys` is not empty.
-  Reservation(node::Node& node, const Clock& clock, Random& random, std::vector<std::string> keys);
+  Reservation(node::Node& node, const Clock& clock, Random& random, uint32_t database,
+              std::vector<std::string> keys);
 
   // Asks the shards in the order of their slots, which cannot deadlock. Runs `done` once all have
   // agreed, or one has not.
@@ -35,6 +36,7 @@ class Reservation {
 
   node::Node& node_;
   const Clock& clock_;
+  const uint32_t database_;
   kv::TxnBody remaining_;
   const kv::TxnId id_;
   std::vector<sharding::Slot> asked_;  // one slot of each shard

@@ -4,12 +4,13 @@ The keys a, b and c are in three shards. test_redis_replies.py compares the repl
 """
 
 import concurrent.futures
+import contextlib
 import hashlib
 import pathlib
 import select
 import threading
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 
 import pytest
 
@@ -105,15 +106,98 @@ def test_a_limit_discards_the_writes_of_that_script_alone(wires: list[Wire], res
     assert [reply[:4] for reply in replies] == [b":1\r\n", b"-ERR", b":2\r\n"]
 
 
-@pytest.mark.parametrize("command", ["get b", "set {a}near 1", "mset a 2 b 2", "rename a b",
-                                     "keys *", "flushall", "multi", "eval return 0"])
-def test_a_script_reaches_only_its_declared_keys(wires: list[Wire], command: str) -> None:
-    wires[0]("mset", "a", 1, "b", 1)
-    # The script before it may share its read, but must not lend it a key.
-    replies = wires[0].pipeline([["eval", "return", 2, "a", "{a}near"],
-                                 ["eval", CALL, 1, "a", *command.split()]])
-    assert replies[1].startswith(b"-ERR")
-    assert wires[1].pipeline([["mget", "a", "b"], ["dbsize"]]) == [encode(1, 1), b":2\r\n"]
+@pytest.mark.parametrize("command", ["scan 0", "select 1", "flushall", "multi", "eval return 0"])
+def test_a_script_cannot_call_every_command(wires: list[Wire], command: str) -> None:
+    assert wires[0]("eval", CALL, 0, *command.split()).startswith(b"-ERR")
+
+
+def test_undeclared_keys_keep_their_order_in_a_pipeline(wires: list[Wire]) -> None:
+    turn = [["incr", "b"], ["eval", CALL, 1, "a", "incr", "b"], ["eval", CALL, 1, "c", "incr", "b"]]
+    assert wires[0].pipeline(turn * 20) == [b":%d\r\n" % n for n in range(1, 61)]
+
+
+def test_keys_in_a_script_covers_all_shards_and_its_own_writes(wires: list[Wire]) -> None:
+    wires[0]("mset", "a", 1, "b", 1, "c", 1, "other", 1)
+    script = "redis.call('rename', 'b', 'd') return redis.call('keys', '?')"
+    assert wires[1]("eval", script, 0) == encode("a", "c", "d")
+
+
+@contextlib.contextmanager
+def repeating(wire: Wire, *commands: list[object]) -> Iterator[None]:
+    """Keeps some of the commands in flight, so that a script never finds a quiet moment."""
+    stop = threading.Event()
+
+    def repeat() -> None:
+        wire.socket.sendall(b"".join(encode(*words) for words in commands) * 4)
+        while not stop.is_set():
+            assert not wire.pipeline(list(commands))[-1].startswith(b"-")
+        for _ in commands * 4:
+            wire.read()
+
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        writer = pool.submit(repeat)
+        try:
+            yield
+        finally:
+            stop.set()
+    writer.result()
+
+
+@pytest.mark.parametrize("command", ["eval", "eval_ro"])
+def test_a_script_follows_a_chain_of_fields_in_a_busy_hash(wires: list[Wire], command: str) -> None:
+    wires[0]("hset", "a", *(word for n in range(5000) for word in (f"{n}.", f"{n + 7}.")))
+    script = "local at = '0.' for i = 1, 700 do at = redis.call('hget', 'a', at) end return at"
+    with repeating(wires[0], ["hincrby", "a", "writes", 1]):
+        assert wires[1](command, script, 1, "a") == b"$5\r\n4900.\r\n"
+
+
+def test_workers_take_each_job_of_a_busy_queue_once(wires: list[Wire]) -> None:
+    add = """for i = 1, ARGV[1] do
+        local id = redis.call('incr', 'c')
+        redis.call('rpush', 'a', id) redis.call('hset', 'job' .. id, 'id', id) end"""
+    take = """local job = 'job' .. redis.call('lmove', 'a', 'b', 'left', 'right')
+        local id = redis.call('hget', job, 'id') redis.call('del', job) return tonumber(id)"""
+    peek = """local id = redis.call('lindex', 'a', -1)
+        return redis.call('hget', 'job' .. id, 'id') - redis.call('get', 'c')"""
+    wires[0]("eval", add, 0, 50)
+    with repeating(wires[0], ["eval", add, 0, 1]), concurrent.futures.ThreadPoolExecutor() as pool:
+        taken = sum(pool.map(lambda wire: [wire("eval", take, 0) for _ in range(15)], wires[1:]),
+                    [])
+        assert wires[1].pipeline([["eval_ro", peek, 0]] * 5) == [b":0\r\n"] * 5
+    assert set(taken) == {b":%d\r\n" % n for n in range(1, 31)}
+    assert wires[1]("lrange", "b", 0, -1) == encode(*range(1, 31))
+
+
+def test_a_long_list_moves_by_elements_but_needs_a_hash_tag_to_move_whole(
+        wires: list[Wire]) -> None:
+    wire = wires[0]
+    for _ in range(3):
+        wire("rpush", "a", *["v" * 2000] * 800)
+    wire("rpush", "a", "last")
+    assert wire("rpoplpush", "a", "b") == b"$4\r\nlast\r\n"
+    assert b"hash tag" in wire("rename", "a", "b")
+    assert b"hash tag" in wire("eval", CALL, 0, "copy", "a", "c")
+    assert wire("eval", CALL, 0, "rename", "a", "{a}new") == OK
+    assert wire.transaction(["llen", "{a}new"], ["llen", "b"]) == integers(2400, 1)
+
+
+def test_a_script_commits_the_random_choices_that_it_has_seen(wires: list[Wire]) -> None:
+    wires[0]("sadd", "a", *range(2000))
+    script = """redis.call('sadd', 'b', unpack(redis.call('spop', 'a', 100)))
+        return redis.call('xadd', 'c', '*', 'f', 'v')"""
+    assert wires[0]("eval", script, 0) in wires[1]("xrange", "c", "-", "+")
+    assert wires[1].transaction(["sintercard", 2, "a", "b"], ["scard", "a"]) == integers(0, 1900)
+
+
+def test_lua_gets_doubles_sets_and_null_arrays(wires: list[Wire]) -> None:
+    wires[0].pipeline([["zadd", "a", "-inf", "m"], ["sadd", "b", "m"]])
+    script = """assert(redis.call('zscore', 'a', 'm') == '-inf')
+        assert(redis.call('blpop', 'c', 0) == false)
+        redis.setresp(3)
+        assert(redis.call('zscore', 'a', 'm').double == -math.huge)
+        assert(redis.call('blpop', 'c', 0) == nil)
+        return redis.call('smembers', 'b').set.m"""
+    assert wires[0]("eval", script, 0) == b":1\r\n"
 
 
 def test_a_script_reads_the_time_and_its_ttls_end(wires: list[Wire]) -> None:
@@ -173,9 +257,12 @@ def test_scripts_and_transactions_have_the_rights_and_the_quota_of_their_user(
     assert ada("auth", "ada", "other-word") == OK
     assert ada("eval", COUNT, 2, "own/a", "own/b") == b":1\r\n"
     assert ada("eval_ro", CALL, 1, "shown", "get", "shown") == b"$1\r\n7\r\n"
+    assert ada("eval", CALL, 0, "mget", "shown", "own/a") == encode(7, 1)
     assert ada.transaction(["strlen", "shown"], ["incr", "own/a"]) == integers(1, 2)
     for words in (["eval", CALL, 1, "hidden", "get", "hidden"], ["eval", COUNT, 1, "shown"],
                   ["eval", CALL, 1, "inbox", "get", "inbox"], ["rename", "shown", "own/c"],
+                  ["eval", CALL, 0, "get", "hidden"], ["eval_ro", CALL, 0, "get", "inbox"],
+                  ["eval", CALL, 0, "mset", "own/c", 1, "shown", 1], ["eval", CALL, 0, "keys", "*"],
                   ["rename", "inbox", "own/c"], ["msetnx", "own/c", 1, "hidden/new", 1]):
         assert b"NOPERM" in ada(*words), words
         assert b"NOPERM" in b"".join(ada.pipeline([["multi"], words, ["exec"]])), words

@@ -561,6 +561,22 @@ TEST_F(RedisReservationTest, AReadOnlyScriptInOneSlotRunsAfterItsReservation) {
   EXPECT_EQ(events_, "reserve release run ");
 }
 
+TEST_F(RedisReservationTest, AScriptGivesUpItsReservationWhileItWaitsForAnotherKey) {
+  node_.on_read = [this, reads = 0](const node::ReadRequest&, node::ReadDone done) mutable {
+    // The second run finds another name in the declared key, and that key never arrives.
+    if (++reads > 4) return;
+    const kv::Row row{.value = kv::redis::EncodeCopy({.value = Count(reads), .version = 1})};
+    Answer(node::ReadReply{.result = {.rows = {row}}}, std::move(done), Duration(0));
+  };
+  const Connection connection = Connect();
+  Send(connection, Encoded({"eval", "redis.call('del', redis.call('get', 'a'))", "1", "a"}));
+  world_.RunFor(std::chrono::milliseconds(300));
+  EXPECT_THAT(events_, EndsWith("conflict reserve run release "));
+  EXPECT_EQ(Ask(Connect(), Encoded({"eval", "return 1", "0"})), Count(1));
+  EXPECT_EQ(Ask(Connect(), "script kill\n"), kOk);
+  EXPECT_THAT(ReadReplies(connection), HasSubstr("SCRIPT KILL"));
+}
+
 class RedisReplyLimitTest : public RedisConnectionTest {
  protected:
   RedisReplyLimitTest() : RedisConnectionTest(/*answer_bytes=*/256 << 20) {}

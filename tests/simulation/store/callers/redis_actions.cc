@@ -49,9 +49,14 @@ bool SpansSlots(const auto& keys) {
   });
 }
 
+sharding::Slot SlotOfCommand(const Words& words) {
+  return sharding::SlotOf(KeysOfCommand(words)[0]);
+}
+
 bool RunsLikeScript(const Words& words) {
-  return (words[0].starts_with("rename") || words[0] == "msetnx") &&
-         SpansSlots(KeysOfCommand(words));
+  static const std::set<std::string> kDivided = {"del",  "exists", "mget",
+                                                 "mset", "touch",  "unlink"};
+  return !kDivided.contains(words[0]) && SpansSlots(KeysOfCommand(words));
 }
 
 // `replies` are missing if the caller has none.
@@ -68,16 +73,19 @@ Step RunCommands(std::vector<Words> commands, std::optional<Replies> replies,
 }
 
 // Each slot has one chain of the commands that were served, and one of those that may have run.
+// With `is_ordered`, all slots share these.
 void RecordPipeline(Request& request, const std::vector<Words>& commands, const Replies& replies,
-                    RedisDialect dialect) {
+                    RedisDialect dialect, bool is_ordered = false) {
   std::map<std::pair<sharding::Slot, Ending>, std::vector<size_t>> chains;
   Ending best = Ending::kUnknown;
   request.access().may_need = std::exchange(request.access().needs, {});
   for (size_t i = 0; i < commands.size(); ++i) {
     const Ending ending = EndingOfReply(replies[i]);
-    chains[{sharding::SlotOf(commands[i][1]), ending}].push_back(i);
+    chains[{SlotOfCommand(commands[is_ordered ? 0 : i]), ending}].push_back(i);
     best = std::min(best, ending);
     if (ending == Ending::kServed) request.UsesSeparately(commands[i]);
+    if (replies[i].starts_with("-QUOTA") && CommandOnlyRemoves(commands[i]))
+      request.context().run.record.Fail("unexplained error: a quota refuses " + commands[i][0]);
   }
   request.End(best, absl::StrJoin(replies, ""));
   const std::set<std::string> writable = KeysOfAll(commands, true);
@@ -92,8 +100,10 @@ void RecordPipeline(Request& request, const std::vector<Words>& commands, const 
   }
 }
 
+template <bool OnCollection>
 void SendPipeline(Caller& caller, RedisClient& client) {
-  std::vector<Words> commands = caller.DrawInSlot().Commands();
+  CommandDraws draws = caller.DrawInSlot();
+  std::vector<Words> commands = OnCollection ? draws.CollectionCommands(false) : draws.Commands();
   if (caller.random.Chance(1, 4)) {
     for (const Words& words : caller.DrawInSlot().Commands()) commands.push_back(words);
   }
@@ -101,6 +111,19 @@ void SendPipeline(Caller& caller, RedisClient& client) {
   for (const Words& words : commands) request->Uses(words);
   client.Send(commands, [=, &caller, resp3 = client.resp3()](const Replies& replies) {
     RecordPipeline(*request, commands, replies, {resp3});
+    caller.done(EndingOfReply(replies.back()) == Ending::kServed);
+  });
+}
+
+// A worker that pops a job's id must find the job, in whichever slot that is.
+void StoreAndEnqueue(Caller& caller, RedisClient& client) {
+  const std::vector<Words> commands = {
+      caller.DrawInSlot().Expand("set,K,V|hset,H,F,V"),
+      caller.DrawInSlot().Expand("lpush,L,E|rpush,L,E|zadd,Z,R,E|xadd,X,*,F,V")};
+  const RequestPtr request = caller.Begin(DescribeCommands(commands));
+  for (const Words& words : commands) request->Uses(words);
+  client.Send(commands, [=, &caller, resp3 = client.resp3()](const Replies& replies) {
+    RecordPipeline(*request, commands, replies, {resp3}, /*is_ordered=*/true);
     caller.done(EndingOfReply(replies.back()) == Ending::kServed);
   });
 }
@@ -117,7 +140,7 @@ void FollowRedirection(Caller& caller, NodeIndex node, const std::vector<Words>&
     caller.redis[node]->Close();
     RecordPipeline(*request, commands, replies, {});
     const std::string& last = replies.back();
-    const std::string moved = absl::StrCat("-MOVED ", sharding::SlotOf(commands[0][1]).value, " ");
+    const std::string moved = absl::StrCat("-MOVED ", SlotOfCommand(commands[0]).value, " ");
     if (!last.starts_with("-MOVED") || hops_left == 0)
       return caller.done(EndingOfReply(last) == Ending::kServed);
     if (!last.starts_with(moved) || !last.ends_with(":6174\r\n"))
@@ -159,14 +182,13 @@ void SendAcrossSlots(Caller& caller, RedisClient& client) {
   });
 }
 
-void RenameAcrossSlots(Caller& caller, RedisClient& client) {
-  const Words words =
-      caller.DrawAcrossSlots().Expand("rename,A,A|rename,H,A|renamenx,A,A|msetnx,A,V,A,V");
+void SendAtomicAcrossSlots(Caller& caller, RedisClient& client) {
+  const Words words = caller.DrawAcrossSlots().CommandOnSeveralKeys();
   const RequestPtr request = caller.Begin(DescribeCommands({words}));
   request->Uses(words);
-  client.Send({words}, [=, &caller](const Replies& replies) {
+  client.Send({words}, [=, &caller, resp3 = client.resp3()](const Replies& replies) {
     const bool is_served = request->End(EndingOfReply(replies[0]), replies[0]);
-    request->AddAtomic(RunCommands({words}, replies, {}), KeysOfAll({words}, true))
+    request->AddAtomic(RunCommands({words}, replies, {resp3}), KeysOfAll({words}, true))
         .context.runs_on_copies = RunsLikeScript(words);
     caller.done(is_served);
   });
@@ -260,7 +282,7 @@ class RedisTransaction : public std::enable_shared_from_this<RedisTransaction> {
         const ModelKey* const key = run.Find(name);
         std::set<uint64_t> versions;
         for (size_t at = positions.first; at <= positions.second; ++at) {
-          const KeyState then = run.timeline().At(name, at);
+          const KeyState then = run.timeline().At(NameIn(run.context().database, name), at);
           versions.insert(then == nullptr ? 0 : then->version);
         }
         may_run = versions.erase(key == nullptr ? 0 : key->version) > 0 && may_run;
@@ -302,37 +324,89 @@ void ExpireCrowd(Caller& caller, RedisClient& client) {
   std::make_shared<RedisTransaction>(caller, client, commands)->Watch({});
 }
 
+// A script runs these commands in place of its own if the value of the key ends with an odd byte.
+struct Branch {
+  std::string key;  // empty: there is no branch
+  std::vector<Words> commands;
+};
+constexpr char kTakeBranch[] = R"(
+  local value = redis.pcall('get', ARGV[1])
+  local is_odd = type(value) == 'string' and (value:byte(-1) or 0) % 2 == 1
+  local ARGV = is_odd and {unpack(ARGV, 3, ARGV[2] + 2)} or {unpack(ARGV, ARGV[2] + 3)})";
+
+Words ArgumentsOfScript(const std::vector<Words>& commands, const Branch& branch) {
+  Words arguments;
+  if (!branch.key.empty()) {
+    arguments = ArgumentsOfScript(branch.commands, {});
+    arguments.insert(arguments.begin(), {branch.key, std::to_string(arguments.size())});
+  }
+  for (const Words& words : commands) {
+    arguments.push_back(std::to_string(words.size()));
+    arguments.insert(arguments.end(), words.begin(), words.end());
+  }
+  return arguments;
+}
+
+// An undeclared key needs a permission only if a command gets as far as reading or changing it.
+void NoteUndeclaredKeys(Request& request, const std::vector<Words>& all, const Branch& branch) {
+  for (const std::string& key : KeysOfAll(all, false)) request.Uses(Request::kReads, key);
+  for (const std::string& key : KeysOfAll(all, true)) request.Uses(Request::kWrites, key);
+  request.access().may_need = std::exchange(request.access().needs, {});
+  if (!branch.key.empty()) return request.Uses(Request::kReads, branch.key);
+  for (const Words& words : all) {
+    if (words[0] == "mget" || words.size() == 2) request.Uses(Request::kReads, words[1]);
+    if (words[0] == "set" && words.size() == 3) request.Uses(Request::kReadsAndWrites, words[1]);
+  }
+}
+
+// Scripts share a commit if they declare the same slots. Across slots, the number is AddAtomic's.
+uint64_t BatchOfScript(NodeIndex node, const std::set<std::string>& declared) {
+  std::set<sharding::Slot> slots;
+  for (const std::string& key : declared) slots.insert(sharding::SlotOf(key));
+  uint64_t batch = slots.size() > 1 ? 0 : (uint64_t{node} + 1) << 16;
+  for (const sharding::Slot slot : slots) batch = Random(batch + slot.value).Next();
+  return batch;
+}
+
 // A script that fails at its end keeps its writes.
 void RunScript(Caller& caller, RedisClient& client, const std::vector<Words>& commands,
-               const std::function<void(bool)>& done) {
-  const std::set<std::string> keys = KeysOfAll(commands, false);
-  const bool is_read_only = KeysOfAll(commands, true).empty() && caller.random.Chance(1, 2);
+               const std::function<void(bool)>& done, const Branch& branch = {}) {
+  std::vector<Words> all = commands;
+  if (!branch.key.empty()) all.push_back({"get", branch.key});
+  all.insert(all.end(), branch.commands.begin(), branch.commands.end());
+  std::set<std::string> declared = KeysOfAll(all, false);
+  const bool hides_keys = !branch.key.empty() || caller.random.Chance(1, 2);
+  std::erase_if(declared, [&](const auto&) { return hides_keys && caller.random.Chance(4, 5); });
+  const bool is_read_only = KeysOfAll(all, true).empty() && caller.random.Chance(1, 2);
   const bool fails = caller.random.Chance(1, 15);
-  Words eval{"eval", absl::StrCat(kRunCommands, fails ? ".no.field" : ""),
-             std::to_string(keys.size())};
+  Words eval{
+      "eval",
+      absl::StrCat(branch.key.empty() ? "" : kTakeBranch, kRunCommands, fails ? ".no.field" : ""),
+      std::to_string(declared.size())};
   if (caller.random.Chance(1, 3)) eval = {"evalsha", server::lua::Sha1Hex(eval[1]), eval[2]};
   if (is_read_only) eval[0] += "_ro";
-  eval.insert(eval.end(), keys.begin(), keys.end());
-  for (const Words& words : commands) {
-    eval.push_back(std::to_string(words.size()));
-    eval.insert(eval.end(), words.begin(), words.end());
-  }
-  const RequestPtr request = caller.Begin(eval[0] + " " + DescribeCommands(commands));
-  for (const std::string& key : keys)
+  eval.insert(eval.end(), declared.begin(), declared.end());
+  for (const std::string& word : ArgumentsOfScript(commands, branch)) eval.push_back(word);
+  const RequestPtr request = caller.Begin(eval[0] + " " + eval[2] + " " + DescribeCommands(all));
+  if (hides_keys) NoteUndeclaredKeys(*request, all, branch);
+  for (const std::string& key : declared)
     request->Uses(is_read_only ? Request::kReads : Request::kReadsAndWrites, key);
   client.Send({eval}, [=, &caller, resp3 = client.resp3()](const Replies& replies) {
     const std::string& reply = replies[0];
     const bool is_killed = reply.find("SCRIPT KILL") != std::string::npos;
     const bool is_served = request->End(is_killed ? Ending::kRefused : EndingOfReply(reply), reply);
     const bool has_replies = is_served && !(fails && reply.starts_with("-ERR"));
-    Chain& chain = request->AddAtomic(
-        RunCommands(commands, has_replies ? std::optional(RespItems(reply)) : std::nullopt,
-                    {resp3, true}),
-        KeysOfAll(commands, true));
+    const auto items = has_replies ? std::optional(RespItems(reply)) : std::nullopt;
+    const Step step = [own = RunCommands(commands, items, {resp3, true}),
+                       other = RunCommands(branch.commands, items, {resp3, true}),
+                       name = branch.key](StepRun& run) {
+      const ModelKey* const key = name.empty() ? nullptr : run.Find(name);
+      const bool has_text = key != nullptr && !key->is_collection() && !key->value.empty();
+      has_text && key->value.back() % 2 != 0 ? other(run) : own(run);
+    };
+    Chain& chain = request->Add(step, KeysOfAll(all, true));
     chain.context.runs_on_copies = true;
-    if (!SpansSlots(keys))
-      chain.batch =
-          (uint64_t{caller.endpoint.node} + 1) << 16 | sharding::SlotOf(*keys.begin()).value;
+    chain.batch = BatchOfScript(caller.endpoint.node, declared);
     done(is_served);
   });
 }
@@ -348,7 +422,10 @@ void SendOnCommonKeys(Caller& caller, RedisClient& client) {
 }
 
 void SendScript(Caller& caller, RedisClient& client) {
-  RunScript(caller, client, caller.DrawAtomic().Commands(true), caller.done);
+  Branch branch;
+  if (caller.random.Chance(1, 4))
+    branch = {caller.DrawAtomic().keys()[0], caller.DrawAtomic().Commands(true)};
+  RunScript(caller, client, caller.DrawAtomic().Commands(true), caller.done, branch);
 }
 
 void KeepWriting(const std::shared_ptr<Caller>& rival, const std::vector<std::string>& keys,
@@ -393,6 +470,17 @@ void SendScriptOnBusyKeys(Caller& caller, RedisClient& client) {
       });
 }
 
+void SelectAndPerform(void (*action)(Caller&, RedisClient&), Caller& caller, RedisClient& client) {
+  const uint32_t database = caller.endpoint.database;
+  if (std::exchange(client.database, database) == database) return action(caller, client);
+  client.Send({{"select", std::to_string(database)}},
+              [=, &caller, &client](const Replies& replies) {
+                if (replies[0] == kRespOk) return action(caller, client);
+                client.Close();
+                caller.done(false);
+              });
+}
+
 }  // namespace
 
 std::string DescribeCommands(const std::vector<Words>& commands) {
@@ -404,7 +492,7 @@ std::string DescribeCommands(const std::vector<Words>& commands) {
 std::function<void(Caller&)> WithRedis(void (*action)(Caller&, RedisClient&)) {
   return [action](Caller& caller) {
     std::shared_ptr<RedisClient>& client = caller.redis[caller.endpoint.node];
-    if (client != nullptr && client->is_open()) return action(caller, *client);
+    if (client != nullptr && client->is_open()) return SelectAndPerform(action, caller, *client);
     client = caller.context.ports.Connect(caller.endpoint, caller.random.Chance(1, 3));
     const Login& login = caller.endpoint.login;
     std::vector<Words> greeting{{"hello", client->resp3() ? "3" : "2"}};
@@ -416,7 +504,7 @@ std::function<void(Caller&)> WithRedis(void (*action)(Caller&, RedisClient&)) {
     }
     client->Send(greeting, [action, &caller, &client](const Replies& replies) {
       if (!replies.front().starts_with('-') && !replies.back().starts_with('-'))
-        return action(caller, *client);
+        return SelectAndPerform(action, caller, *client);
       client->Close();
       caller.done(false);
     });
@@ -426,16 +514,18 @@ std::function<void(Caller&)> WithRedis(void (*action)(Caller&, RedisClient&)) {
 std::vector<Action> RedisActions() {
   using enum Feature;
   return {
-      {"pipeline", kRedis, 35, WithRedis(SendPipeline)},
+      {"pipeline", kRedis, 35, WithRedis(SendPipeline<false>)},
       // Each command has its own rule for the permissions that it needs.
-      {"pipeline of a user", kUsers, 30, WithRedis(SendPipeline)},
+      {"pipeline of a user", kUsers, 30, WithRedis(SendPipeline<false>)},
+      {"pipeline on a collection", kCollections, 40, WithRedis(SendPipeline<true>)},
+      {"pipeline with a job", kCollections, 4, WithRedis(StoreAndEnqueue)},
       {"pipeline on the cluster port", kRedis, 4, SendToClusterPort},
       {"command across slots", kRedis, 6, WithRedis(SendAcrossSlots)},
       {"MULTI", kRedis, 20, WithRedis(SendTransaction)},
       {"MULTIs on the same keys", kRedis, 1, Concurrently(WithRedis(SendOnCommonKeys<false>))},
       {"scripts on the same keys", kScripts, 1, Concurrently(WithRedis(SendOnCommonKeys<true>))},
       {"mass expiry", kManyKeys, 1, WithRedis(ExpireCrowd)},
-      {"rename across slots", kScripts, 4, WithRedis(RenameAcrossSlots)},
+      {"atomic command across slots", kScripts, 8, WithRedis(SendAtomicAcrossSlots)},
       {"script", kScripts, 25, WithRedis(SendScript)},
       {"script that writes a busy key", kScripts, 1, WithRedis(SendScriptOnBusyKeys<false>)},
       {"script that reads busy keys", kScripts, 2, WithRedis(SendScriptOnBusyKeys<true>)},
