@@ -18,7 +18,8 @@ TxnTally::TxnTally(const TxnBody& body, const Limits& limits)
   for (const SimpleOperation& operation : body.operations) {
     slots_.push_back(sharding::SlotOf(KeyOf(operation)));
   }
-  for (const redis::Words& words : body.call.commands) slots_.push_back(sharding::SlotOf(words[1]));
+  for (const redis::Words& words : body.call.commands)
+    slots_.push_back(sharding::SlotOf(redis::RoutingKeyOf(words)));
 }
 
 void TxnTally::Add(CommandResult result) {

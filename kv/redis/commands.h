@@ -36,7 +36,7 @@ enum Trait : uint16_t {
   kReads = 0,
   kWrites = 1 << 0,
   kGrows = 1 << 1 | kWrites,       // a full disk refuses it
-  kWalks = 1 << 2,                 // it may read many rows of a collection
+  kWalks = 1 << 2,                 // its cost grows with the size of its key's data
   kDivides = 1 << 3,               // it can run in each of its slots separately
   kBlind = 1 << 4,                 // it needs no right to read its keys
   kSetsExpiry = 1 << 5 | kWrites,  // a full disk refuses it if the key would live longer
@@ -86,8 +86,6 @@ std::span<const Command> AllCommands();
 const Command& LifetimeCommand();
 // Returns null for an unknown name.
 const Command* FindCommand(std::string_view name);
-// Returns the key whose slot runs the command. Precondition: it has an argument.
-const std::string& RoutingKeyOf(const Words& words);
 bool AnyHas(const Call& call, Trait trait);
 
 // Runs a valid call, and stops early once it has handled 64 MiB. Returns nullopt if a watched key

@@ -1,6 +1,7 @@
 #include "kv/redis/reply.h"
 
 #include <algorithm>
+#include <charconv>
 
 namespace flotilla::kv::redis {
 
@@ -38,6 +39,19 @@ Reply Bulk(std::string_view bytes) {
 }
 
 Reply Null(bool resp3) { return resp3 ? "_\r\n" : "$-1\r\n"; }
+Reply NullArray(bool resp3) { return resp3 ? "_\r\n" : "*-1\r\n"; }
+
+std::string FormatDouble(double number) {
+  char text[32];
+  return {text, std::to_chars(text, std::end(text), number, std::chars_format::general, 17).ptr};
+}
+
+Reply Double(double number, bool resp3) {
+  return resp3 ? Line(',', FormatDouble(number)) : Bulk(FormatDouble(number));
+}
+
+Reply SetHead(size_t items, bool resp3) { return Line(resp3 ? '~' : '*', std::to_string(items)); }
+Reply PushHead(size_t items, bool resp3) { return Line(resp3 ? '>' : '*', std::to_string(items)); }
 Reply ArrayHead(size_t items) { return Line('*', std::to_string(items)); }
 Reply MapHead(size_t pairs, bool resp3) {
   return resp3 ? Line('%', std::to_string(pairs)) : ArrayHead(2 * pairs);

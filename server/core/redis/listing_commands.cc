@@ -18,23 +18,56 @@ struct Description {
   int first_key = 0;
   int last_key = 0;
   int step = 0;
+  bool has_movable_keys = false;
 };
 
+// Of a command with movable keys, it has only those at fixed positions.
 Description DescribeCommand(const kv::redis::Command& command) {
-  Description description{command.arity, command.Has(kv::redis::kWrites) ? "write" : "readonly", 1,
-                          1, command.keys == Keys::kPairs ? 2 : 1};
-  if (command.keys != Keys::kFirst)
-    description.last_key = command.arity < 0 ? -1 : command.arity - 1;
-  return description;
+  const auto with_keys = [&](int first, int last, int step = 1, bool are_movable = false) {
+    return Description{command.arity, command.Has(kv::redis::kWrites) ? "write" : "readonly",
+                       first,         last,
+                       step,          are_movable};
+  };
+  switch (command.keys) {
+    case Keys::kFirst:
+      return with_keys(1, 1);
+    case Keys::kFirstTwo:
+    case Keys::kStoreOne:
+    case Keys::kCopy:
+      return with_keys(1, 2);
+    case Keys::kAll:
+    case Keys::kStoreAll:
+      return with_keys(1, command.arity < 0 ? -1 : command.arity - 1);
+    case Keys::kAllButLast:
+      return with_keys(1, -2);
+    case Keys::kPairs:
+      return with_keys(1, -1, 2);
+    case Keys::kSecond:
+      return with_keys(2, 2);
+    case Keys::kBitOperation:
+      return with_keys(2, -1);
+    case Keys::kStoreCounted:
+    case Keys::kSort:
+      return with_keys(1, 1, 1, /*are_movable=*/true);
+    case Keys::kCounted:
+    case Keys::kCountedAfterTimeout:
+    case Keys::kStreams:
+      break;
+  }
+  return with_keys(0, 0, 0, /*are_movable=*/true);
 }
 
 std::map<std::string_view, Description> Descriptions() {
   std::map<std::string_view, Description> all = {{"watch", {-2, "fast", 1, -1, 1}}};
   for (const char* name : {"eval", "evalsha", "eval_ro", "evalsha_ro"})
     all[name] = {-3, "movablekeys"};
-  for (const auto table :
-       {kv::redis::StringCommands(), kv::redis::KeyCommands(), kv::redis::HashCommands()}) {
-    for (const kv::redis::Command& command : table) all[command.name] = DescribeCommand(command);
+  for (const kv::redis::Command& command : kv::redis::AllCommands()) {
+    const bool is_internal = absl::ascii_isupper(command.name[0]);
+    if (!is_internal) all[command.name] = DescribeCommand(command);
+  }
+  for (const NodeCommand& command : ChannelCommands()) {
+    if (command.name.find('|') == std::string_view::npos)
+      all[command.name] = {command.arity, "pubsub"};
   }
   for (const auto table : AllNodeCommands()) {
     for (const NodeCommand& command : table) {
@@ -47,9 +80,10 @@ std::map<std::string_view, Description> Descriptions() {
 
 // Categories, tips, key specifications and subcommands stay empty.
 Reply Entry(std::string_view name, const Description& is) {
-  return absl::StrCat(ArrayHead(10), Bulk(name), Integer(is.arity), ArrayHead(1), "+", is.flag,
-                      "\r\n", Integer(is.first_key), Integer(is.last_key), Integer(is.step),
-                      "*0\r\n*0\r\n*0\r\n*0\r\n");
+  return absl::StrCat(ArrayHead(10), Bulk(name), Integer(is.arity),
+                      ArrayHead(is.has_movable_keys ? 2 : 1), "+", is.flag, "\r\n",
+                      is.has_movable_keys ? "+movablekeys\r\n" : "", Integer(is.first_key),
+                      Integer(is.last_key), Integer(is.step), "*0\r\n*0\r\n*0\r\n*0\r\n");
 }
 
 Reply CommandInfo(Client& client, const Words& words) {
@@ -88,14 +122,23 @@ Reply GetKeys(Client& /*client*/, const Words& words) {
   if (found == all.end()) return Error("ERR Invalid command specified");
   const Description& is = found->second;
   const bool is_script = found->first.starts_with("eval");
-  if (is.first_key == 0 && !is_script) return Error("ERR The command has no key arguments");
+  if (is.first_key == 0 && !is.has_movable_keys && !is_script)
+    return Error("ERR The command has no key arguments");
   if (!kv::redis::FitsArity(is.arity, words.size() - 2))
     return Error("ERR Invalid number of arguments specified for command");
   if (is_script) return KeysOfScript(std::span(words).subspan(2));
-  const size_t end = is.last_key < 0 ? words.size() : 3 + is.last_key;
+  const kv::redis::Command* const command = kv::redis::FindCommand(found->first);
+  const std::span<const std::string> asked = std::span(words).subspan(2);
+  // WATCH is the only other command with keys.
+  const kv::redis::KeyIndexes at = FindKeys(command != nullptr ? command->keys : Keys::kAll, asked);
+  if (at.is_malformed) return Error("ERR Invalid arguments specified for command");
   Reply keys;
   size_t count = 0;
-  for (size_t i = 3; i < end; i += is.step, ++count) keys += Bulk(words[i]);
+  for (size_t i = 1; i < asked.size(); ++i) {
+    if (!at.Contains(i)) continue;
+    keys += Bulk(asked[i]);
+    ++count;
+  }
   return ArrayHead(count) + keys;
 }
 
@@ -121,7 +164,7 @@ constexpr NodeCommand kListingCommands[] = {
     {"command|getkeys", -3, GetKeys}, {"command|help", 2, Help},
     {"client|help", 2, Help},         {"cluster|help", 2, Help},
     {"config|help", 2, Help},         {"function|help", 2, Help},
-    {"script|help", 2, Help},
+    {"script|help", 2, Help},         {"pubsub|help", 2, Help},
 };
 
 }  // namespace
