@@ -35,30 +35,32 @@ void ShardCaller::Write(Caller caller, sharding::Slot slot, kv::Operation operat
   auto write = std::make_unique<WriteCall>();
   write->slot = slot;
   write->only_reads = kv::OnlyReads(operation);
-  write->command = kv::Command{.operation = std::move(operation)};
+  write->command = kv::Command{.keyspace = caller.keyspace, .operation = std::move(operation)};
   write->done = std::move(done);
-  write->attempts = BeginAttempts(std::move(caller));
-  JoinSession(std::move(write));
+  const MonoTime now = gateway_.clock().Now();
+  write->attempts = BeginAttempts(std::move(caller), now);
+  JoinSession(std::move(write), now);
 }
 
 void ShardCaller::Read(Caller caller, kv::ReadRequest read, node::ReadLevel level,
                        node::ReadDone done) {
+  read.keyspace = caller.keyspace;
   Send(std::make_unique<ReadCall>(
-      ReadCall{std::move(read), level, std::move(done), BeginAttempts(std::move(caller))}));
+      ReadCall{std::move(read), level, std::move(done),
+               BeginAttempts(std::move(caller), gateway_.clock().Now())}));
 }
 
-ShardCaller::Attempts ShardCaller::BeginAttempts(Caller caller) const {
+ShardCaller::Attempts ShardCaller::BeginAttempts(Caller caller, MonoTime now) {
   return {.policy = &caller.policy,
-          .deadline = std::min(caller.deadline, gateway_.clock().Now() + caller.policy.timeout),
+          .deadline = std::min(caller.deadline, now + caller.policy.timeout),
           .auth = caller.auth.shared_from_this(),
           .joint = std::move(caller.joint),
           .shared_by = caller.shared_by};
 }
 
-void ShardCaller::JoinSession(std::unique_ptr<WriteCall> write) {
+void ShardCaller::JoinSession(std::unique_ptr<WriteCall> write, MonoTime now) {
   // A session would store the values that were read.
   if (write->only_reads) return Send(std::move(write));
-  const MonoTime now = gateway_.clock().Now();
   ranges_.Refresh(now);
   const ShardId shard = ranges_.Find(write->slot).shard;
   if (shard.is_none()) return RetryOrFail(std::move(write), node::NoLeader());
@@ -66,7 +68,7 @@ void ShardCaller::JoinSession(std::unique_ptr<WriteCall> write) {
   auto admitted = [this, write = std::move(write)](SessionPool::Ticket ticket,
                                                    const node::Error& error) mutable {
     if (!error.ok()) return RetryOrFail(std::move(write), error);
-    if (ticket.session == nullptr) return JoinSession(std::move(write));
+    if (ticket.session == nullptr) return JoinSession(std::move(write), gateway_.clock().Now());
     write->ticket = std::move(ticket);
     Send(std::move(write));
   };
@@ -132,9 +134,10 @@ void ShardCaller::Submit(OperationKind kind, ClientOperation operation, Sent sen
     gateway_.executor().Post([self = shared_from_this()] {
       self->gateway_.Submit(std::exchange(self->unsubmitted_, {}), self);
     });
+    first_received_ = gateway_.clock().Now();
   }
   sent_.emplace(++last_id_, std::move(sent));
-  operation.answer = {.id = last_id_, .kind = kind, .received = gateway_.clock().Now()};
+  operation.answer = {.id = last_id_, .kind = kind, .received = first_received_};
   unsubmitted_.push_back(std::move(operation));
 }
 
@@ -178,7 +181,7 @@ void ShardCaller::RetryOrFail(std::unique_ptr<WriteCall> write, node::Error erro
   gateway_.executor().PostAt(*next,
                              [self = shared_from_this(), write = std::move(write)]() mutable {
                                if (write->may_be_applied) return self->Send(std::move(write));
-                               self->JoinSession(std::move(write));
+                               self->JoinSession(std::move(write), self->gateway_.clock().Now());
                              });
 }
 

@@ -50,6 +50,7 @@ struct Caller {
   // A call that several commands share counts once for each, and ends at their deadline.
   size_t shared_by = 1;
   MonoTime deadline = MonoTime::max();
+  uint32_t keyspace = 0;  // of the command or the read
 };
 
 // A process has one, for all ports. It lives on the node's executor, in a shared_ptr.
@@ -99,8 +100,8 @@ class ShardCaller final : public AnswerSink, public std::enable_shared_from_this
   };
   using Sent = std::variant<std::unique_ptr<WriteCall>, std::unique_ptr<ReadCall>, Opening>;
 
-  Attempts BeginAttempts(Caller caller) const;
-  void JoinSession(std::unique_ptr<WriteCall> write);
+  static Attempts BeginAttempts(Caller caller, MonoTime now);
+  void JoinSession(std::unique_ptr<WriteCall> write, MonoTime now);
   void Open(std::shared_ptr<SessionPool::Session> session, ShardId shard, MonoTime deadline);
   void Send(std::unique_ptr<WriteCall> write);
   void Send(std::unique_ptr<ReadCall> read);
@@ -121,6 +122,7 @@ class ShardCaller final : public AnswerSink, public std::enable_shared_from_this
   absl::flat_hash_map<uint64_t, Sent> sent_;  // by operation id
   uint64_t last_id_ = 0;
   std::vector<ClientOperation> unsubmitted_;
+  MonoTime first_received_;  // of those
 };
 
 }  // namespace flotilla::server

@@ -16,13 +16,6 @@ FLOTILLA_LIMIT(size_t, kCommandsMax, 128, 16);
 // Has the traits by which a batch treats any script.
 constexpr kv::redis::Command kAnyScript = {"eval", -3, nullptr, kv::redis::kWrites};
 
-// A node's limits may be higher than the cluster's.
-node::Error ErrorOf(const node::WriteReply& reply) {
-  if (!reply.error.ok() || reply.result.code == kv::ResultCode::kOk) return reply.error;
-  return node::InvalidRequest(absl::InvalidArgumentError(
-      "the command exceeds the cluster's limits; flotilla cluster settings shows them"));
-}
-
 bool IsForLackOfSpace(const node::Error& error) {
   return error.outcome == node::Outcome::kNotApplied &&
          (error.reason == node::Reason::kDiskFull || error.reason == node::Reason::kQuotaExceeded);
@@ -34,6 +27,16 @@ bool PipelineBatch::HasRoomFor(const Words& words) const {
   const kv::Limits& limits = *client_.service.options.limits;
   return empty() || (commands_.size() < commands_max_ &&
                      bytes_ + BytesOf(words) <= std::min(kBytesMax, limits.max_command_bytes));
+}
+
+bool PipelineBatch::Accepts(const kv::redis::Command& command, const Words& words) const {
+  if (!HasRoomFor(words)) return false;
+  if (!is_confined_to_slot_ && !command.Has(kv::redis::kEnqueues)) return true;
+  const sharding::Slot slot = sharding::SlotOf(command.RoutingKey(words));
+  if (is_confined_to_slot_) return slot == groups_[0].slot && !command.SpansSlots(words);
+  // Otherwise a worker could pop the id of a job that has not been stored yet.
+  return std::ranges::none_of(
+      groups_, [slot](const Group& group) { return group.writes && group.slot != slot; });
 }
 
 size_t PipelineBatch::CallMemoryOf(const kv::redis::Command& command, const Words& words) {
@@ -50,15 +53,26 @@ void PipelineBatch::Add(const kv::redis::Command& command, Words words) {
   JoinGroups();
 }
 
-void PipelineBatch::AddScript(sharding::Slot slot, const Words& words) {
-  bytes_ += BytesOf(words);
-  Pending& pending = commands_.emplace_back(
-      Pending{.command = &kAnyScript, .script = std::make_unique<scripts::Step>()});
+bool PipelineBatch::TryAddScript(sharding::Slot slot, const Words& words) {
+  if (!HasRoomFor(words)) return false;
+  Pending pending{.command = &kAnyScript, .script = std::make_unique<scripts::Step>()};
   std::optional<Reply> refusal = RefuseDeclaredKeys(client_, words);
   if (!refusal.has_value()) refusal = MakeScriptStep(client_, words, *pending.script);
-  if (refusal.has_value()) return pending.replies.push_back(*std::move(refusal));
-  pending.parts.push_back({.slot = slot});
-  JoinGroups();
+  if (!refusal.has_value() &&
+      (is_confined_to_slot_ || !pending.script->script->names_only_declared_keys)) {
+    if (std::ranges::any_of(groups_, [slot](const Group& group) { return group.slot != slot; }))
+      return false;
+    is_confined_to_slot_ = true;
+  }
+  bytes_ += BytesOf(words);
+  commands_.push_back(std::move(pending));
+  if (refusal.has_value()) {
+    commands_.back().replies.push_back(*std::move(refusal));
+  } else {
+    commands_.back().parts.push_back({.slot = slot});
+    JoinGroups();
+  }
+  return true;
 }
 
 void PipelineBatch::JoinGroups() {
@@ -119,6 +133,8 @@ bool PipelineBatch::SendNatively(Group& group) {
                    if (error.ok()) StoreReply(group, kOk);
                    Continue(group, error);
                  });
+    // The parser can reuse this memory while it is still in the CPU's cache.
+    words = Words();
     return true;
   }
   if (words[0] != "get") return false;
@@ -221,7 +237,7 @@ void PipelineBatch::StoreReply(Group& group, Reply reply) {
   pending.reply_bytes += reply.size();
   if (pending.parts.size() > 1 && pending.reply_bytes > kv::redis::kReplyBytesMax) {
     ReleaseReplies(pending);
-    pending.replies = std::vector<Reply>(1, kv::redis::kReplyTooLarge);
+    pending.replies = PartReplies(1, kv::redis::kReplyTooLarge);
     return account_.Take(pending.replies[0].size());
   }
   account_.Take(reply.size());
@@ -268,6 +284,7 @@ void PipelineBatch::Finish() {
     if (was_cross_slot) groups_.shrink_to_fit();
     group_of_slot_.clear();
     admission_.reset();
+    is_confined_to_slot_ = false;
     next_ = bytes_ = reply_bytes_ = 0;
   }
   client_.service.running_batches.extract(client_.id).mapped()();

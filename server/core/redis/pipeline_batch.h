@@ -1,6 +1,6 @@
 // Pipelined commands on keys that run together. Those of one slot travel as one call, and so keep
-// their order. Different slots proceed side by side. Scripts on one slot take their place in that
-// order, and adjacent ones share commits.
+// their order. Different slots proceed side by side, except around pushes and scripts.
+// Adjacent scripts on one slot share commits.
 //
 // Nobody knows beforehand how large the replies are. If they outgrow their share of the budget for
 // answers, the batch hands over those that are next in order, and leaves the rest to another run.
@@ -29,9 +29,11 @@ class PipelineBatch {
   bool empty() const { return commands_.empty(); }
   // A run has left commands for the next one. Nothing may be added until they are answered.
   bool has_begun() const { return next_ > 0; }
-  bool HasRoomFor(const Words& words) const;
+  // Whether the command may join, or must wait until the batch has run.
+  bool Accepts(const kv::redis::Command& command, const Words& words) const;
   void Add(const kv::redis::Command& command, Words words);
-  void AddScript(sharding::Slot slot, const Words& words);
+  // Returns false if the script must wait until the batch has run.
+  bool TryAddScript(sharding::Slot slot, const Words& words);
   // Appends the replies to one or more commands, in order, and then runs `done`.
   void Run(Task done);
 
@@ -43,8 +45,8 @@ class PipelineBatch {
  private:
   struct Pending {
     const kv::redis::Command* command;
-    std::vector<Part> parts;
-    std::vector<Reply> replies;  // one for each part, or a refusal
+    Parts parts;
+    PartReplies replies;  // one for each part, or a refusal
     size_t parts_left = 0;
     size_t reply_bytes = 0;  // of the parts so far, also those that were dropped
     std::unique_ptr<scripts::Step> script{};
@@ -54,7 +56,7 @@ class PipelineBatch {
     bool is_done() const { return answered == members.size(); }
 
     sharding::Slot slot;
-    std::vector<std::pair<size_t, size_t>> members;
+    absl::InlinedVector<std::pair<size_t, size_t>, 1> members;
     size_t answered = 0;
     bool writes = false;
     // Set once a full disk or quota has refused the call. The parts that need space then get this
@@ -63,6 +65,7 @@ class PipelineBatch {
   };
 
   Caller caller() const { return client_.AsCaller(admission_); }
+  bool HasRoomFor(const Words& words) const;
   const kv::redis::Command& NextCommandOf(const Group& group) const;
   Words& WordsOf(const Group& group, size_t member);
   // Whether the group's next reply is one that the batch can do without, and read again later.
@@ -91,6 +94,8 @@ class PipelineBatch {
   absl::flat_hash_map<uint16_t, size_t> group_of_slot_;
   // The batch passes a rate limit as a whole if one of its commands has several parts.
   std::shared_ptr<JointAdmission> admission_;
+  // A script may use keys that it has not declared, so no other slot may run beside its own.
+  bool is_confined_to_slot_ = false;
   size_t bytes_ = 0;
   size_t reply_bytes_ = 0;
   // This grows while replies are small, because their size is unknown beforehand.

@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/decimal.h"
+#include "kv/cluster_version.h"
 #include "node/api/errors.h"
 #include "node/requests/permission_check.h"
 #include "server/core/redis/login.h"
@@ -21,21 +22,12 @@ using kv::redis::Keys;
 absl::Status CheckSizes(const Command& command, const Words& words, const kv::Limits& limits) {
   kv::Validator check(limits);
   check.RequireAtomic();
+  check.AllowAnySlots();
+  const kv::redis::KeyIndexes keys = command.KeysIn(words);
   for (size_t i = 1; i < words.size(); ++i) {
-    command.IsKey(i) ? check.Key(words[i]) : check.Value(words[i]);
+    keys.Contains(i) ? check.Key(words[i]) : check.Value(words[i]);
   }
   return check.Finish();
-}
-
-// The node checks again, but would refuse the command's neighbours in the pipeline with it.
-std::optional<Reply> RefuseForbidden(const Client& client, const Command& command,
-                                     const Words& words) {
-  Guard* const guard = client.service.gateway.guard();
-  if (guard == nullptr || !guard->is_enabled()) return std::nullopt;
-  const absl::Status allowed =
-      node::PermissionCheck(*guard, client.auth->user()).Of(command, words);
-  if (!absl::IsPermissionDenied(allowed)) return std::nullopt;
-  return ToReply(node::PermissionDenied(allowed));
 }
 
 // Returns the number in a reply's first line, or -1.
@@ -43,7 +35,7 @@ int64_t NumberOf(std::string_view reply) {
   return ParseDecimal(reply.substr(1, reply.find('\r') - 1)).value_or(-1);
 }
 
-Reply MergeValues(const std::vector<Part>& parts, const std::vector<Reply>& replies) {
+Reply MergeValues(const Parts& parts, const PartReplies& replies) {
   std::map<size_t, std::string_view> values;
   for (size_t i = 0; i < parts.size(); ++i) {
     std::string_view rest = std::string_view(replies[i]).substr(replies[i].find('\n') + 1);
@@ -60,10 +52,10 @@ Reply MergeValues(const std::vector<Part>& parts, const std::vector<Reply>& repl
 
 }  // namespace
 
-std::vector<Part> Divide(const Command& command, Words words) {
-  std::vector<Part> parts;
-  if (command.keys == Keys::kFirst) {
-    const sharding::Slot slot = sharding::SlotOf(words[1]);
+Parts Divide(const Command& command, Words words) {
+  Parts parts;
+  if (!command.Has(kv::redis::kDivides)) {
+    const sharding::Slot slot = sharding::SlotOf(command.RoutingKey(words));
     parts.push_back({.slot = slot, .words = std::move(words)});
     return parts;
   }
@@ -79,10 +71,25 @@ std::vector<Part> Divide(const Command& command, Words words) {
   return parts;
 }
 
+// The node checks again, but would refuse the command's neighbours in the pipeline with it.
+std::optional<Reply> RefuseForbidden(const Client& client, const Command& command,
+                                     const Words& words) {
+  Guard* const guard = client.service.gateway.guard();
+  if (guard == nullptr || !guard->is_enabled()) return std::nullopt;
+  const absl::Status allowed =
+      node::PermissionCheck(*guard, client.auth->user(), client.database).Of(command, words);
+  if (!absl::IsPermissionDenied(allowed)) return std::nullopt;
+  return ToReply(node::PermissionDenied(allowed));
+}
+
 std::optional<Reply> Route(const Client& client, const Command& command, Words words,
-                           std::vector<Part>& parts) {
+                           Parts& parts) {
   if (command.LacksValue(words)) return WrongArity(command.name);
   if (std::optional<Reply> denied = RefuseForbidden(client, command, words)) return denied;
+  // The shard would refuse the command's neighbours in the pipeline with it.
+  const uint32_t version = client.service.broadcaster.cluster_version();
+  if (version < kv::kVersionWithCollections && command.Has(kv::redis::kSinceVersion4))
+    return ToReply(node::NeedsUpgrade(kv::kVersionWithCollections, version));
   parts = Divide(command, std::move(words));
   if (parts.size() > 1 && command.Has(kv::redis::kWrites)) {
     if (std::optional<Reply> refusal = RefuseUnconfirmed(client)) return refusal;
@@ -91,8 +98,8 @@ std::optional<Reply> Route(const Client& client, const Command& command, Words w
     const absl::Status valid = CheckSizes(command, part.words, *client.service.options.limits);
     if (!valid.ok()) return ToReply(node::InvalidRequest(valid));
   }
-  return parts.size() > 1 ? std::nullopt
-                          : Redirection(client, parts[0].slot, command.Has(kv::redis::kWrites));
+  if (parts.size() > 1 || command.SpansSlots(parts[0].words)) return std::nullopt;
+  return Redirection(client, parts[0].slot, command.Has(kv::redis::kWrites));
 }
 
 std::optional<Reply> Redirection(const Client& client, sharding::Slot slot, bool writes) {
@@ -104,7 +111,7 @@ std::optional<Reply> Redirection(const Client& client, sharding::Slot slot, bool
   return Error(absl::StrCat("MOVED ", slot.value, " ", master.At(client.on_cluster_port).Text()));
 }
 
-Reply Merge(const Command& command, const std::vector<Part>& parts, std::vector<Reply> replies) {
+Reply Merge(const Command& command, const Parts& parts, PartReplies replies) {
   if (replies.size() == 1) return std::move(replies[0]);
   if (const auto error = std::ranges::find_if(replies, IsError); error != replies.end()) {
     const auto had_no_effect = [](const Reply& reply) {
@@ -120,6 +127,13 @@ Reply Merge(const Command& command, const std::vector<Part>& parts, std::vector<
   int64_t sum = 0;
   for (const Reply& reply : replies) sum += NumberOf(reply);
   return Integer(sum);
+}
+
+// A node's limits may be higher than the cluster's.
+node::Error ErrorOf(const node::WriteReply& reply) {
+  if (!reply.error.ok() || reply.result.code == kv::ResultCode::kOk) return reply.error;
+  return node::InvalidRequest(absl::InvalidArgumentError(
+      "the command exceeds the cluster's limits; flotilla cluster settings shows them"));
 }
 
 Reply ErrorAcrossSlots(const node::Error& error) {

@@ -5,6 +5,7 @@
 #include <optional>
 #include <vector>
 
+#include "absl/container/inlined_vector.h"
 #include "server/core/redis/service.h"
 
 namespace flotilla::server::redis {
@@ -17,16 +18,24 @@ struct Part {
   std::vector<size_t> places;
 };
 
+// Most commands have one part. With thousands under way, each allocation costs a cache miss.
+using Parts = absl::InlinedVector<Part, 1>;
+using PartReplies = absl::InlinedVector<Reply, 1>;
+
 // Precondition: the command lacks no value.
-std::vector<Part> Divide(const kv::redis::Command& command, Words words);
+Parts Divide(const kv::redis::Command& command, Words words);
+// Returns NOPERM if the user lacks a permission for the command.
+std::optional<Reply> RefuseForbidden(const Client& client, const kv::redis::Command& command,
+                                     const Words& words);
 // Fills `parts`, or returns the error or redirection that answers the command.
 std::optional<Reply> Route(const Client& client, const kv::redis::Command& command, Words words,
-                           std::vector<Part>& parts);
+                           Parts& parts);
 // Returns MOVED if the client has asked for that, and another node leads the slot.
 std::optional<Reply> Redirection(const Client& client, sharding::Slot slot, bool writes);
 // Makes one reply of those of the parts.
-Reply Merge(const kv::redis::Command& command, const std::vector<Part>& parts,
-            std::vector<Reply> replies);
+Reply Merge(const kv::redis::Command& command, const Parts& parts, PartReplies replies);
+// Returns the error of a write, also if the shard has refused it.
+node::Error ErrorOf(const node::WriteReply& reply);
 // Like ToReply, but a cluster below version 3 answers CROSSSLOT, as its release does.
 Reply ErrorAcrossSlots(const node::Error& error);
 
