@@ -57,8 +57,11 @@ absl::Status PageSender::CheckLimits(const kv::Limits& needed) {
       "raise the limits with flotilla cluster settings, or bootstrap a new cluster with them");
 }
 
-absl::Status PageSender::Add(RestorePage::Key key) {
+absl::Status PageSender::Add(uint32_t database, RestorePage::Key key) {
   Buffer& buffer = BufferOf(key.key);
+  if (buffer.page.database != database && !buffer.page.keys.empty())
+    FLOTILLA_RETURN_IF_ERROR(Flush(buffer));
+  buffer.page.database = database;
   const size_t bytes = key.key.size() + key.value.size();
   buffer.page.keys.push_back(std::move(key));
   return Count(buffer, bytes);

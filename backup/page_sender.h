@@ -25,7 +25,7 @@ class PageSender {
   bool met_unfinished() const { return met_unfinished_; }
 
   // Rows wait until a page is full. Those of one key arrive in the order of the calls.
-  absl::Status Add(kv::RestorePage::Key key);
+  absl::Status Add(uint32_t database, kv::RestorePage::Key key);
   absl::Status Add(kv::RestorePage::Field field);
   absl::Status Flush();
 

@@ -149,21 +149,21 @@ absl::Status RebuiltShard::ForEachRow(std::string_view prefix, RowVisitor visit)
   return row->status();
 }
 
-absl::Status RebuiltShard::ForEachKey(
-    std::string_view prefix,
-    absl::FunctionRef<absl::Status(std::string_view key, const kv::DataRow& row)> visit) const {
-  return ForEachRow(kv::DataRowKey(0, prefix),
-                    [&](std::string_view row_key, std::string_view bytes) -> absl::Status {
-                      const std::string_view key = kv::UserKey(row_key);
-                      // A split leaves the other half's rows until they are swept.
-                      if (!applied().descriptor.slot_range.Contains(sharding::SlotOf(key)))
-                        return absl::OkStatus();
-                      FLOTILLA_ASSIGN_OR_RETURN(const kv::DataRow row, kv::DecodeDataRow(bytes));
-                      // Leases are not restored, so nothing would ever delete such a key.
-                      if (row.lease != 0) return absl::OkStatus();
-                      return row.expiry.HasPassed(applied().expiry.clock_ms) ? absl::OkStatus()
-                                                                             : visit(key, row);
-                    });
+absl::Status RebuiltShard::ForEachKey(std::string_view prefix, KeyVisitor visit) const {
+  const auto visit_row = [&](std::string_view row_key, std::string_view bytes) -> absl::Status {
+    const std::string_view key = kv::UserKey(row_key);
+    // A split leaves the other half's rows until they are swept.
+    if (!applied().descriptor.slot_range.Contains(sharding::SlotOf(key))) return absl::OkStatus();
+    FLOTILLA_ASSIGN_OR_RETURN(const kv::DataRow row, kv::DecodeDataRow(bytes));
+    // Leases are not restored, so nothing would ever delete such a key.
+    if (row.lease != 0) return absl::OkStatus();
+    return row.expiry.HasPassed(applied().expiry.clock_ms)
+               ? absl::OkStatus()
+               : visit(kv::KeyspaceOfRow(row_key), key, row);
+  };
+  for (uint32_t database = 0; database < kv::kDatabaseCount; ++database)
+    FLOTILLA_RETURN_IF_ERROR(ForEachRow(kv::DataRowKey(database, prefix), visit_row));
+  return absl::OkStatus();
 }
 
 }  // namespace flotilla::backup

@@ -48,11 +48,11 @@ class RebuiltShard {
   using RowVisitor = absl::FunctionRef<absl::Status(std::string_view key, std::string_view value)>;
   // Visits the engine's rows whose keys begin with `prefix`, until the first error.
   absl::Status ForEachRow(std::string_view prefix, RowVisitor visit) const;
-  // Visits those of the users' keys with that prefix that the shard owned, and that were neither
-  // expired nor leased.
-  absl::Status ForEachKey(
-      std::string_view prefix,
-      absl::FunctionRef<absl::Status(std::string_view key, const kv::DataRow& row)> visit) const;
+  using KeyVisitor = absl::FunctionRef<absl::Status(uint32_t database, std::string_view key,
+                                                    const kv::DataRow& row)>;
+  // Visits the keys of all databases with that prefix that the shard owned, and that were
+  // neither expired nor leased.
+  absl::Status ForEachKey(std::string_view prefix, KeyVisitor visit) const;
 
   // Makes a checkpoint of this state, once. Tables that take more than `bytes_max` are compacted.
   absl::StatusOr<Base> MakeCheckpoint(uint64_t bytes_max, const Waiter& wait);

@@ -44,9 +44,9 @@ absl::StatusOr<RestoreProgress> Verify(const Catalog& catalog, const Workshop& w
                                        const RestoreOptions& options);
 
 using BackupKeyVisitor = absl::FunctionRef<absl::Status(
-    const RebuiltShard& shard, std::string_view key, const kv::DataRow& row)>;
+    const RebuiltShard& shard, uint32_t database, std::string_view key, const kv::DataRow& row)>;
 // Checks the files that `options.time` needs. Then it visits the keys with the prefix that existed
-// at that time, shard by shard, until the first error.
+// at that time in any database, shard by shard, until the first error.
 absl::Status VisitKeys(const Catalog& catalog, const Workshop& workshop,
                        const RestoreOptions& options, BackupKeyVisitor visit);
 

@@ -231,6 +231,8 @@ class AccessCommands {
     add("--write", Permission::kWrite, "Allow put, append and del");
     add("--administer", Permission::kAdminister,
         "Allow reads and writes, and granting permissions within the prefix");
+    AddDatabase(command, given_->database,
+                "The Redis database of these keys, from 0 (the default) to 15");
     return group;
   }
 

@@ -40,6 +40,7 @@ inline constexpr uint32_t kVersionWithWriteLimits = 4;
 inline constexpr uint32_t kVersionWithSharedCommits = 4;
 inline constexpr uint32_t kVersionWithGrowingShards = 4;
 inline constexpr uint32_t kVersionWithClusterSessions = 4;
+inline constexpr uint32_t kVersionWithChannels = 4;
 inline constexpr uint32_t kVersionWithCollections = 4;
 inline constexpr uint32_t kVersionWithDatabases = 4;
 

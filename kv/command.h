@@ -62,7 +62,7 @@ struct WriteIdentity {
 };
 
 struct Command {
-  uint32_t keyspace = 0;  // 0 for users' keys, or kSystemKeyspace
+  uint32_t keyspace = 0;  // a database, or kSystemKeyspace
   WriteIdentity identity;
   Operation operation;
   // The user who is charged for the lease, session, kept range or locks that the command creates.
@@ -99,6 +99,7 @@ std::optional<WriteIdentity> IdentityOfPut(std::string_view bytes);
 // These read only the head, too. The tag of a malformed command is 0.
 uint8_t TagNumberOf(std::string_view bytes);
 Handling HandlingOf(std::string_view bytes);
+uint32_t KeyspaceOf(std::string_view bytes);
 // Returns the command as it goes to the log, if that differs: with `user` if it creates state that
 // is limited by user, and without any user if the cluster version has no place for one.
 std::optional<std::string> WithUser(std::string_view bytes, std::string_view user,

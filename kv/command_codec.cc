@@ -154,6 +154,11 @@ uint8_t TagNumberOf(std::string_view bytes) { return HeadOf(bytes).tag; }
 
 Handling HandlingOf(std::string_view bytes) { return kLogTags.HandlingOf(HeadOf(bytes).tag); }
 
+uint32_t KeyspaceOf(std::string_view bytes) {
+  Decoder in(bytes);
+  return ReadFormat(in, Format::kCommand, kCommandName).ok() ? TakeUint32(in) : 0;
+}
+
 std::optional<std::string> WithUser(std::string_view bytes, std::string_view user,
                                     uint32_t cluster_version) {
   const bool has_users = cluster_version >= kVersionWithFairShares;
@@ -177,6 +182,7 @@ uint32_t VersionNeededBy(std::string_view command, uint32_t at_least) {
   constexpr uint32_t kVersionWithSystemRows = 2;
   constexpr uint32_t kVersionWithFarTtls = 3;
   const CommandHead head = HeadOf(command);
+  if (IsOtherDatabase(head.keyspace)) at_least = std::max(at_least, kVersionWithDatabases);
   if (!head.user.empty()) at_least = std::max(at_least, kVersionWithFairShares);
   if (head.identity.is_cluster_wide()) at_least = std::max(at_least, kVersionWithClusterSessions);
   if (at_least < kVersionWithFarTtls && HasFarTtl(head.tag, command)) {

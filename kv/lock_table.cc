@@ -35,13 +35,15 @@ bool Overlaps(const KeySpan& range, const KeyUse& use) {
   return IsInRange(first, range.from, range.to) && Covers(use, first);
 }
 
-void LockTable::VisitParts(const KeyUse& use, const sharding::SlotRange& slots, uint64_t clock_ms,
+void LockTable::VisitParts(std::optional<uint32_t> keyspace, const KeyUse& use,
+                           const sharding::SlotRange& slots, uint64_t clock_ms,
                            LockVisitor visit) const {
   const auto meets = [&](uint64_t deadline_ms) {
     return use.access != Access::kRead || Expiry{deadline_ms}.HasPassed(clock_ms);
   };
   const uint64_t filter = use.range_end == nullptr ? TxnPart::FilterBit(use.key) : UINT64_MAX;
   for (const auto& part : state_.txns.parts) {
+    if (keyspace.has_value() && part->keyspace != *keyspace) continue;
     if ((part->filter & filter) != 0) {
       auto lock = std::ranges::lower_bound(part->keys, use.key, {}, &KeyLock::key);
       for (; lock != part->keys.end() && Covers(use, lock->key); ++lock) {
@@ -67,7 +69,7 @@ void LockTable::VisitHold(const KeyUse& use, LockVisitor visit) const {
   }
 }
 
-LockHolder LockTable::Find(const KeyUse& use) const {
+LockHolder LockTable::Find(uint32_t keyspace, const KeyUse& use) const {
   LockHolder found = kNoLockHolder;
   const auto take = [&found](LockHolder holder, const std::string&, const std::string*) {
     found = holder;
@@ -75,13 +77,13 @@ LockHolder LockTable::Find(const KeyUse& use) const {
   };
   VisitHold(use, take);
   if (found == kNoLockHolder)
-    VisitParts(use, state_.descriptor.slot_range, state_.expiry.clock_ms, take);
+    VisitParts(keyspace, use, state_.descriptor.slot_range, state_.expiry.clock_ms, take);
   return found;
 }
 
 LockHolder LockTable::FindIntent(absl::FunctionRef<bool(const KeyLock&)> matches) const {
   for (const auto& part : state_.txns.parts) {
-    if (part->is_recorded()) continue;
+    if (!part->MayBeRecorded()) continue;
     for (const KeyLock& lock : part->keys) {
       if (lock.has_intent && state_.descriptor.slot_range.Contains(lock.slot) && matches(lock)) {
         return part->number;
@@ -108,13 +110,14 @@ LockHolder LockTable::FindOlderThan(const Hold& hold) const {
     return false;
   };
   for (const KeySpan& range : hold.ranges) {
-    VisitParts({Access::kRead, range.from, &range.to}, state_.descriptor.slot_range, hold.clock_ms,
-               take);
+    VisitParts(std::nullopt, {Access::kRead, range.from, &range.to}, state_.descriptor.slot_range,
+               hold.clock_ms, take);
   }
   return found;
 }
 
-std::optional<LockTable::Boundary> LockTable::FindBoundary(const ScanPage& page) const {
+std::optional<LockTable::Boundary> LockTable::FindBoundary(uint32_t keyspace,
+                                                           const ScanPage& page) const {
   const std::optional<sharding::SlotRange> slots =
       sharding::Overlap(page.slots.value_or(sharding::SlotRange()), state_.descriptor.slot_range);
   if (!slots.has_value()) return std::nullopt;
@@ -131,7 +134,7 @@ std::optional<LockTable::Boundary> LockTable::FindBoundary(const ScanPage& page)
   };
   const KeyUse use{Access::kRead, page.from, &page.to};
   VisitHold(use, take);
-  VisitParts(use, *slots, state_.expiry.clock_ms, take);
+  VisitParts(keyspace, use, *slots, state_.expiry.clock_ms, take);
   return nearest;
 }
 

@@ -24,8 +24,8 @@ class LockTable {
   explicit LockTable(const AppliedState& state) : state_(state) {}
 
   // Locks on keys that the shard has lost in a split do not count.
-  LockHolder Find(const KeyUse& use) const;
-  // Returns a transaction with an unrecorded intent on a key of the shard that `matches` accepts.
+  LockHolder Find(uint32_t keyspace, const KeyUse& use) const;
+  // Returns a transaction with an unrecorded intent on a key of database 0 that `matches` accepts.
   LockHolder FindIntent(absl::FunctionRef<bool(const KeyLock&)> matches) const;
   // Whether RecordIntents has passed an intent in [from, to) that is still open.
   bool HasRecordedIntent(const std::string& from, const std::string& to) const;
@@ -39,15 +39,16 @@ class LockTable {
     std::string locked_key;    // the first key beyond it
     bool is_at_start = false;  // the page would cover nothing
   };
-  std::optional<Boundary> FindBoundary(const ScanPage& page) const;
+  std::optional<Boundary> FindBoundary(uint32_t keyspace, const ScanPage& page) const;
 
  private:
   // Gets the locked keys as [from, *to), or as one key. Returns whether to go on.
   using LockVisitor =
       absl::FunctionRef<bool(LockHolder holder, const std::string& from, const std::string* to)>;
-  // Visits the locks of transactions that the use meets in these slots, at that time.
-  void VisitParts(const KeyUse& use, const sharding::SlotRange& slots, uint64_t clock_ms,
-                  LockVisitor visit) const;
+  // Visits the locks of transactions that the use meets in these slots, at that time. Without a
+  // keyspace, it visits those of all.
+  void VisitParts(std::optional<uint32_t> keyspace, const KeyUse& use,
+                  const sharding::SlotRange& slots, uint64_t clock_ms, LockVisitor visit) const;
   void VisitHold(const KeyUse& use, LockVisitor visit) const;
 
   const AppliedState& state_;

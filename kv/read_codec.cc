@@ -62,9 +62,10 @@ absl::StatusOr<ReadRequest> DecodeReadRequest(std::string_view bytes) {
   return request;
 }
 
-// The keyspace does not count. Every release decodes a read of system rows and answers it, and a
-// node must see the users of its cluster at any version.
+// The system keyspace does not count. Every release decodes a read of system rows and answers it,
+// and a node must see the users of its cluster at any version.
 uint32_t VersionNeededBy(const ReadRequest& read, uint32_t at_least) {
+  if (IsOtherDatabase(read.keyspace)) at_least = std::max(at_least, kVersionWithDatabases);
   return std::max(at_least,
                   std::visit([](const auto& one) { return VersionOf(one); }, read.operation));
 }

@@ -65,9 +65,12 @@ struct TxnPart {
   // RecordIntents has given its changes the revisions in (recorded_after, recorded_through].
   uint64_t recorded_after = 0;
   uint64_t recorded_through = 0;
-  std::string user{};  // Command::user
+  std::string user{};     // Command::user
+  uint32_t keyspace = 0;  // of all its keys and ranges
 
   bool is_recorded() const { return recorded_through != 0; }
+  // Watches see only database 0.
+  bool MayBeRecorded() const { return keyspace == 0 && !is_recorded(); }
   bool HasIntents() const;
   static uint64_t FilterBit(std::string_view key);
   void ComputeFilter();
@@ -98,7 +101,8 @@ struct TxnRecord {
   friend bool operator==(const TxnRecord&, const TxnRecord&) = default;
 };
 
-// A shared lock for a snapshot read. It counts as exclusive while the shard has expired rows.
+// A shared lock for a snapshot read, in all databases. It counts as exclusive while the shard has
+// expired rows.
 struct Hold {
   // These describe the entry that took it.
   uint64_t index = 0;

@@ -14,8 +14,8 @@ namespace {
 Validator ValidatorFor(uint32_t keyspace, const Limits& configured) {
   static constexpr Limits kDefaults;
   Validator check(keyspace == kSystemKeyspace ? kDefaults : configured);
-  if (keyspace != 0 && keyspace != kSystemKeyspace) {
-    check.Refuse("unknown keyspace " + std::to_string(keyspace) + "; there is only the default");
+  if (keyspace >= kDatabaseCount && keyspace != kSystemKeyspace) {
+    check.Refuse("unknown keyspace " + std::to_string(keyspace));
   }
   return check;
 }
@@ -42,8 +42,15 @@ void CheckIdentity(const WriteIdentity& identity, Role role, Validator& check) {
   }
 }
 
+template <typename T, typename... Ts>
+constexpr bool kIsOneOf = (std::is_same_v<T, Ts> || ...);
+
 template <typename T>
-void CheckArguments(const T& request, Validator& check) {
+void CheckArguments(const T& request, uint32_t keyspace, Validator& check) {
+  if constexpr (kIsOneOf<T, GrantLease, RenewLease, LeasePut, RevokeLease, Lock, GetLease,
+                         KeepHistory, ReadChanges>) {
+    check.Require(!IsOtherDatabase(keyspace), "only database 0 has leases, locks and watches");
+  }
   request.Validate(check);
   if constexpr (ListsKeys<T>) {
     if (!check.ok()) return;
@@ -64,10 +71,11 @@ absl::Status Validate(const Command& command, const Limits& limits) {
       check.Require(!command.identity.session.has_value(), "the operation takes no session");
     }
     if constexpr (std::is_same_v<T, BeginTxn>) {
-      check.Require(command.keyspace == 0, "only users' keys take transactions across slots");
+      check.Require(command.keyspace != kSystemKeyspace,
+                    "only users' keys take transactions across slots");
     }
     if (T::kRole == Role::kData) check.RequireAtomic();
-    CheckArguments(operation, check);
+    CheckArguments(operation, command.keyspace, check);
   };
   std::visit(check_operation, command.operation);
   return check.Finish();
@@ -75,7 +83,8 @@ absl::Status Validate(const Command& command, const Limits& limits) {
 
 absl::Status Validate(const ReadRequest& request, const Limits& limits) {
   Validator check = ValidatorFor(request.keyspace, limits);
-  std::visit([&](const auto& operation) { CheckArguments(operation, check); }, request.operation);
+  std::visit([&](const auto& operation) { CheckArguments(operation, request.keyspace, check); },
+             request.operation);
   return check.Finish();
 }
 

@@ -43,7 +43,7 @@ void RequestRouter::Write(WriteRequest request, WriteDone done) {
   NameUser(request, context_.node.cluster_version);
   // The hot path names its shard, may write every key, and so leaves the command as it is.
   const bool unnamed = request.target.shard.is_none();
-  const bool restricted = IsRestricted(request.context);
+  const bool restricted = IsRestricted(request.context, kv::KeyspaceOf(View(request.command)));
   kv::LazyCommand command(View(request.command));
   const bool is_malformed = (unnamed || restricted) && !command.Decoded().ok();
   std::optional<Error> refusal =
@@ -73,7 +73,7 @@ void RequestRouter::Read(ReadRequest request, ReadDone done) {
   if (context_.env.tracer != nullptr && request.target.forwarded)
     context_.env.tracer->Continue("forwarded_read", request.context, done);
   std::optional<Error> refusal = Admit(request.target);
-  if (!refusal.has_value() && IsRestricted(request.context)) {
+  if (!refusal.has_value() && IsRestricted(request.context, request.read.keyspace)) {
     refusal = Authorize(request.context, request.read);
   }
   if (!refusal.has_value()) refusal = context_.RefuseIfTooNew(request.read);
@@ -102,16 +102,17 @@ std::optional<Error> RequestRouter::Admit(const Target& target) const {
   return std::nullopt;
 }
 
-bool RequestRouter::IsRestricted(const RequestContext& context) const {
+bool RequestRouter::IsRestricted(const RequestContext& context, uint32_t keyspace) const {
   return context.principal != kNodePrincipal &&
-         !context_.env.authorizer.AllowsAllKeys(context.principal);
+         (kv::IsOtherDatabase(keyspace) ||
+          !context_.env.authorizer.AllowsAllKeys(context.principal));
 }
 
 template <typename Request>
 std::optional<Error> RequestRouter::Authorize(const RequestContext& context,
                                               const Request& request) const {
   const absl::Status allowed =
-      PermissionCheck(context_.env.authorizer, context.principal).Of(request);
+      PermissionCheck(context_.env.authorizer, context.principal, request.keyspace).Of(request);
   return allowed.ok() ? std::nullopt : std::optional(NotAuthorized(allowed));
 }
 

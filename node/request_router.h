@@ -35,7 +35,7 @@ class RequestRouter {
 
  private:
   std::optional<Error> Admit(const Target& target) const;
-  bool IsRestricted(const RequestContext& context) const;
+  bool IsRestricted(const RequestContext& context, uint32_t keyspace) const;
   template <typename Request>
   std::optional<Error> Authorize(const RequestContext& context, const Request& request) const;
   std::optional<RequestBudget::Permit> AcquirePermit(const RequestContext& context, size_t bytes,

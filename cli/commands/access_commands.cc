@@ -1,5 +1,8 @@
 #include "cli/commands/access_commands.h"
 
+#include <algorithm>
+#include <utility>
+
 #include "absl/strings/str_join.h"
 #include "absl/time/time.h"
 #include "client/shell/secret_line.h"
@@ -11,6 +14,16 @@ namespace {
 std::string NameOf(Permission permission) {
   if (permission == Permission::kAdminister) return "administer";
   return permission == Permission::kRead ? "read" : "write";
+}
+
+AccessRole RoleIn(const AccessArguments& given) {
+  AccessRole role = given.role;
+  for (AccessGrant& grant : role.grants) grant.database = given.database.value_or(0);
+  return role;
+}
+
+bool NamesOtherDatabase(const AccessRole& role) {
+  return std::ranges::any_of(role.grants, [](const auto& grant) { return grant.database != 0; });
 }
 
 Field::Value LimitOrNone(std::optional<uint64_t> limit) {
@@ -168,18 +181,24 @@ Status AccessCommand::ListRoles() {
   const StatusOr<AccessList> list = access_.List();
   if (!list.ok()) return list.status();
   Printer printer = context_.MakePrinter();
+  const bool shows_database = std::ranges::any_of(list->roles, NamesOtherDatabase);
+  const auto print = [&](Row row, Field::Value database) {
+    if (shows_database) row.push_back({"database", std::move(database)});
+    printer.Print(row);
+  };
   for (const AccessRole& role : list->roles) {
     const Field name{"role", role.name, Field::Use::kValue};
-    if (role.grants.empty()) printer.Print({name, {"permission", nullptr}, {"prefix", nullptr}});
+    if (role.grants.empty()) print({name, {"permission", nullptr}, {"prefix", nullptr}}, nullptr);
     for (const AccessGrant& grant : role.grants) {
-      printer.Print({name, {"permission", NameOf(grant.permission)}, {"prefix", grant.prefix}});
+      print({name, {"permission", NameOf(grant.permission)}, {"prefix", grant.prefix}},
+            uint64_t{grant.database});
     }
   }
   return Status();
 }
 
 Status AccessCommand::AddRole() {
-  return Confirmed(access_.AddRole(given_.role), "Added role " + given_.role.name);
+  return Confirmed(access_.AddRole(RoleIn(given_)), "Added role " + given_.role.name);
 }
 
 Status AccessCommand::RemoveRole() {
@@ -187,12 +206,12 @@ Status AccessCommand::RemoveRole() {
 }
 
 Status AccessCommand::Grant() {
-  return Confirmed(access_.Grant(given_.role),
+  return Confirmed(access_.Grant(RoleIn(given_)),
                    "Granted the permissions to role " + given_.role.name);
 }
 
 Status AccessCommand::Revoke() {
-  return Confirmed(access_.Revoke(given_.role),
+  return Confirmed(access_.Revoke(RoleIn(given_)),
                    "Revoked the permissions from role " + given_.role.name);
 }
 

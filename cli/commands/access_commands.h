@@ -3,6 +3,7 @@
 #define FLOTILLA_CLI_COMMANDS_ACCESS_COMMANDS_H_
 
 #include <chrono>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -19,6 +20,7 @@ struct AccessArguments {
   std::chrono::milliseconds ttl = std::chrono::days(30);
   uint64_t token = 0;
   AccessRole role;
+  std::optional<uint32_t> database;  // of all grants of `role`
 };
 
 class AccessCommand {

@@ -106,7 +106,9 @@ void PrintTxns(std::ostream& out, const node::OfflineRecovery& recovery, bool ap
   for (const node::OpenTxn& txn : recovery.open_txns()) {
     out << "open in " << ShardName(txn.shard) << ": transaction " << NameOfTxn(txn.id) << ", which "
         << kOutcomes[static_cast<size_t>(txn.outcome)] << "\n";
-    for (const std::string& key : txn.keys) out << "  writes " << Quoted(key) << "\n";
+    const std::string where =
+        txn.database == 0 ? "" : " in database " + std::to_string(txn.database);
+    for (const std::string& key : txn.keys) out << "  writes " << Quoted(key) << where << "\n";
   }
   if (may_tear || !recovery.open_txns().empty()) out << "\n";
 }
@@ -191,6 +193,7 @@ ordered_json RecoveryJson(const node::OpenTxn& txn) {
   return {{"shard_id", txn.shard.value()},
           {"id", NameOfTxn(txn.id)},
           {"outcome", kOutcomes[static_cast<size_t>(txn.outcome)]},
+          {"database", txn.database},
           {"keys", std::move(keys)}};
 }
 

@@ -32,20 +32,25 @@ void PrintHotKeys(Context& context, const v1::ListHotKeysResponse& response,
                   const std::vector<ShardStatus>& shards) {
   const auto rounded_up = [](double rate) { return static_cast<uint64_t>(std::ceil(rate)); };
   Printer printer = context.MakePrinter();
+  const bool shows_database =
+      std::any_of(response.keys().begin(), response.keys().end(),
+                  [](const v1::HotKey& hot) { return hot.database() != 0; });
   for (const v1::HotKey& hot : response.keys()) {
     Field shard{"shard", nullptr};
     if (const ShardStatus* owner = OwnerOfSlot(shards, hot.slot())) shard.value = owner->shard_id;
-    printer.Print({{"key", hot.key(), Field::Use::kValue},
-                   shard,
-                   {"slot", uint64_t{hot.slot()}},
-                   {"reads_per_second", rounded_up(hot.reads_per_second())},
-                   {"writes_per_second", rounded_up(hot.writes_per_second())}});
+    Row row{{"key", hot.key(), Field::Use::kValue},
+            shard,
+            {"slot", uint64_t{hot.slot()}},
+            {"reads_per_second", rounded_up(hot.reads_per_second())},
+            {"writes_per_second", rounded_up(hot.writes_per_second())}};
+    if (shows_database) row.push_back({"database", uint64_t{hot.database()}});
+    printer.Print(row);
   }
 }
 
 ExitCode ReportWhatIsMissing(Context& context, const v1::ListHotKeysResponse& response) {
   if (response.has_more()) {
-    context.environment().err << "note: the list is cut after "
+    context.environment().err << "note: showing only the first "
                               << CountOf(response.keys_size(), "key") << "; see --limit\n";
   }
   ExitCode code = kExitOk;

@@ -1,5 +1,6 @@
 #include "flotilla/access.h"
 
+#include <algorithm>
 #include <random>
 #include <utility>
 
@@ -31,6 +32,7 @@ Request OnRole(v1::AccessChange change, const AccessRole& role) {
     v1::Grant& one = *request.mutable_role()->add_grants();
     one.set_permission(static_cast<v1::Permission>(grant.permission));
     one.set_prefix(grant.prefix);
+    one.set_database(grant.database);
   }
   return request;
 }
@@ -50,7 +52,8 @@ AccessUser Decode(const v1::User& user) {
 AccessRole Decode(const v1::Role& role) {
   AccessRole decoded{role.name()};
   for (const v1::Grant& grant : role.grants()) {
-    decoded.grants.push_back({static_cast<Permission>(grant.permission()), grant.prefix()});
+    decoded.grants.push_back(
+        {static_cast<Permission>(grant.permission()), grant.prefix(), grant.database()});
   }
   return decoded;
 }
@@ -60,6 +63,7 @@ AccessRole Decode(const v1::Role& role) {
 class Access::Impl {
  public:
   Status Change(Request request, v1::ChangeAccessResponse* response = nullptr) const {
+    if (Status fits = CheckDatabases(request.role()); !fits.ok()) return fits;
     std::random_device random;
     request.set_change_id(std::uniform_int_distribution<uint64_t>(1)(random));
     v1::ChangeAccessResponse unused;
@@ -67,6 +71,23 @@ class Access::Impl {
       return v1::AuthService::Stub(channel).ChangeAccess(context, request,
                                                          response == nullptr ? &unused : response);
     });
+  }
+
+  Status Get(v1::GetAccessResponse& response) const {
+    return nodes.Call([&](const auto& channel, grpc::ClientContext* context) {
+      return v1::AuthService::Stub(channel).GetAccess(context, {}, &response);
+    });
+  }
+
+  // A node of an earlier release would apply the grants to database 0.
+  Status CheckDatabases(const v1::Role& role) const {
+    const auto is_default = [](const v1::Grant& grant) { return grant.database() == 0; };
+    if (std::all_of(role.grants().begin(), role.grants().end(), is_default)) return Status();
+    v1::GetAccessResponse access;
+    if (Status status = Get(access); !status.ok() || access.supports_databases()) return status;
+    return Status(StatusCode::kFailedPrecondition,
+                  "a database other than 0 needs cluster version 4; once all nodes run the new "
+                  "release, run flotilla cluster upgrade");
   }
 
   client::AnyNode nodes;
@@ -91,9 +112,7 @@ StatusOr<std::string> Access::WhoAmI() const {
 
 StatusOr<AccessList> Access::List() const {
   v1::GetAccessResponse response;
-  Status status = impl_->nodes.Call([&](const auto& channel, grpc::ClientContext* context) {
-    return v1::AuthService::Stub(channel).GetAccess(context, {}, &response);
-  });
+  Status status = impl_->Get(response);
   if (!status.ok()) return status;
   AccessList list{.enabled = response.enabled()};
   for (const v1::User& user : response.users()) list.users.push_back(Decode(user));

@@ -84,7 +84,7 @@ class Client::Impl {
             [this] {
               return pending_bytes_.load(std::memory_order_relaxed) < 2 * kCallOverheadBytes;
             }),
-        channel_(loop_, clock_, login_),
+        channel_(loop_, clock_, login_, options.database),
         watch_channel_(loop_, clock_, login_),
         core_(std::make_unique<client::ClientCore>(
             CoreOptionsOf(options, endpoints_), clock_, loop_,
@@ -152,6 +152,7 @@ class Client::Impl {
   }
 
   const std::vector<std::string>& endpoints() const { return endpoints_; }
+  uint32_t database() const { return options_.database; }
   const client::Login& login() const { return login_; }
   const std::shared_ptr<internal::Coordinator>& coordinator() {
     MutexLock lock(mu_);
@@ -292,7 +293,9 @@ ClusterStatus Client::DescribeCluster(std::chrono::milliseconds timeout) {
   return client::AskAllNodes(impl_->endpoints(), impl_->login(), client::AtMostAYear(timeout));
 }
 
-std::shared_ptr<internal::Coordinator> Client::coordinator() { return impl_->coordinator(); }
+std::shared_ptr<internal::Coordinator> Client::coordinator() {
+  return impl_->database() == 0 ? impl_->coordinator() : KvClient::coordinator();
+}
 
 Future<StatusOr<GetResult>> Client::DoGet(std::string key, ReadOptions options) {
   return impl_->Execute<GetResult>(client::Get{std::move(key)}, options.timeout,

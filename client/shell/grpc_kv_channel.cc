@@ -41,11 +41,12 @@ constexpr int kRepliesAtOnce = 256;
 // completions, which arrive even after cancellation.
 class Stream : public std::enable_shared_from_this<Stream> {
  public:
-  Stream(GrpcEventLoop& loop, const Clock& clock, const Login& login, std::string endpoint,
-         int& failed_handshakes, KvConnectionEvents& events)
+  Stream(GrpcEventLoop& loop, const Clock& clock, const Login& login, uint32_t database,
+         std::string endpoint, int& failed_handshakes, KvConnectionEvents& events)
       : loop_(loop),
         clock_(clock),
         login_(login),
+        database_(database),
         endpoint_(std::move(endpoint)),
         failed_handshakes_(failed_handshakes),
         open_by_(clock.Now() + kConnectLimit),
@@ -77,7 +78,7 @@ class Stream : public std::enable_shared_from_this<Stream> {
     if (broken_) return;
     request_arena_.Reset();
     auto* request = google::protobuf::Arena::CreateMessage<v1::PipelineRequest>(&request_arena_);
-    EncodeBatch(batch, *request);
+    EncodeBatch(batch, *request, database_);
     call_->Write(*request, write_.Arm(shared_from_this()));
     unanswered_ += std::ssize(batch);
     // This may run within OnRead, which still uses the last response.
@@ -233,6 +234,7 @@ class Stream : public std::enable_shared_from_this<Stream> {
   GrpcEventLoop& loop_;
   const Clock& clock_;
   const Login& login_;
+  const uint32_t database_;
   const std::string endpoint_;
   int& failed_handshakes_;  // the channel's count for this endpoint
   const MonoTime open_by_;
@@ -286,7 +288,7 @@ class GrpcKvConnection final : public KvConnection {
 std::unique_ptr<KvConnection> GrpcKvChannel::Connect(const std::string& endpoint,
                                                      KvConnectionEvents& events) {
   return std::make_unique<GrpcKvConnection>(std::make_shared<Stream>(
-      loop_, clock_, login_, endpoint, failed_handshakes_[endpoint], events));
+      loop_, clock_, login_, database_, endpoint, failed_handshakes_[endpoint], events));
 }
 
 }  // namespace flotilla::client

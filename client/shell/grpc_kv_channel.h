@@ -14,9 +14,9 @@ namespace flotilla::client {
 
 class GrpcKvChannel final : public KvChannel {
  public:
-  // All three outlive the channel.
-  GrpcKvChannel(GrpcEventLoop& loop, const Clock& clock, const Login& login)
-      : loop_(loop), clock_(clock), login_(login) {}
+  // The first three outlive the channel.
+  GrpcKvChannel(GrpcEventLoop& loop, const Clock& clock, const Login& login, uint32_t database)
+      : loop_(loop), clock_(clock), login_(login), database_(database) {}
 
   std::unique_ptr<KvConnection> Connect(const std::string& endpoint,
                                         KvConnectionEvents& events) override;
@@ -25,6 +25,7 @@ class GrpcKvChannel final : public KvChannel {
   GrpcEventLoop& loop_;
   const Clock& clock_;
   const Login& login_;
+  const uint32_t database_;
   std::map<std::string, int> failed_handshakes_;  // in a row, by endpoint
 };
 

@@ -334,9 +334,11 @@ OutgoingOperation Typical(std::span<const OutgoingOperation> batch) {
 
 }  // namespace
 
-void EncodeBatch(std::span<const OutgoingOperation> batch, v1::PipelineRequest& message) {
+void EncodeBatch(std::span<const OutgoingOperation> batch, v1::PipelineRequest& message,
+                 uint32_t database) {
   const OutgoingOperation typical = Typical(batch);
   WriteHeader(typical, *message.mutable_header());
+  if (database != 0) message.mutable_header()->set_keyspace(std::to_string(database));
   message.mutable_operations()->Reserve(static_cast<int>(batch.size()));
   for (const OutgoingOperation& out : batch) {
     v1::PipelineOperation& operation = *message.add_operations();
@@ -349,7 +351,7 @@ void EncodeBatch(std::span<const OutgoingOperation> batch, v1::PipelineRequest& 
     v1::RequestHeader* header = std::visit(writer, *out.operation);
     if (!fits) WriteHeader(out, *header);
     // A release without times to live would keep the key for ever, but it refuses this name.
-    if (expires) header->set_keyspace("default");
+    if (expires && database == 0) header->set_keyspace("default");
   }
 }
 

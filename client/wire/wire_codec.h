@@ -21,7 +21,8 @@ class PlanChangesResponse;
 namespace flotilla::client {
 
 // What most operations have in common (shard, session) is written once, in the message's header.
-void EncodeBatch(std::span<const OutgoingOperation> batch, v1::PipelineRequest& message);
+void EncodeBatch(std::span<const OutgoingOperation> batch, v1::PipelineRequest& message,
+                 uint32_t database = 0);
 
 // Moves keys and values out of `result`. A result of an unknown kind becomes an error.
 Reply DecodeReply(v1::PipelineResult& result);

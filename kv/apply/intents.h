@@ -26,7 +26,7 @@ struct CollectedIntents {
 // order of each key's last one. `before` has the rows without the changes.
 absl::StatusOr<CollectedIntents> CollectIntents(std::span<const std::string_view> writes,
                                                 const storage::WriteBatch& changes,
-                                                const RowSource& before);
+                                                const CommandScope& before);
 
 // Both act on those of the part's intents whose keys the shard still owns. ApplyIntents also
 // records their changes, unless the part is recorded already.

@@ -51,7 +51,7 @@ class Reader {
 
   absl::Status operator()(const ScanPage& page) {
     if (locks_ == nullptr) return Scan(page);
-    const std::optional<LockTable::Boundary> lock = locks_->FindBoundary(page);
+    const std::optional<LockTable::Boundary> lock = locks_->FindBoundary(keyspace_, page);
     if (!lock.has_value()) return Scan(page);
     // The page ends before the locked key, which may exist only as an intent.
     ScanPage shorter = page;
@@ -108,6 +108,10 @@ class Reader {
 
   absl::Status operator()(const ListLockQueues&) {
     return absl::InvalidArgumentError("only a leader knows who waits for a lock");
+  }
+
+  absl::Status operator()(const AwaitWrites&) {
+    return absl::InvalidArgumentError("only a leader remembers the recent writes");
   }
 
   absl::Status operator()(const ReadChanges& read) {
@@ -168,7 +172,7 @@ class Reader {
     LockHolder holder = kNoLockHolder;
     const auto check = [&](const KeyUse& use) {
       if (locked.has_value() || use.range_end != nullptr) return;
-      holder = locks_->Find({Access::kRead, use.key});
+      holder = locks_->Find(keyspace_, {Access::kRead, use.key});
       if (holder != kNoLockHolder) locked = use.key;
     };
     ListKeys(read, check);
@@ -327,7 +331,8 @@ absl::StatusOr<ReadResult> ExecuteRead(const storage::StateReader& state, const 
   result.revision = as_of.revision;
   result.shard_version = as_of.descriptor.version;
   const LockTable locks(as_of);
-  const bool meets_locks = as_of.txns.HasLocks() && read.keyspace == 0 && !read.ignores_locks;
+  const bool meets_locks =
+      as_of.txns.HasLocks() && read.keyspace != kSystemKeyspace && !read.ignores_locks;
   Reader reader(state, as_of, read.keyspace, meets_locks ? &locks : nullptr, result);
   FLOTILLA_RETURN_IF_ERROR(read.pages.empty() ? std::visit(reader, read.operation)
                                               : reader.ReadPages(read.pages));

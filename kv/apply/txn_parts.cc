@@ -134,9 +134,10 @@ class PartRunner {
       return true;
     };
     scope_.budget.SpendOnWalk();
-    const std::string end = range.to.empty() ? DataRowsEnd(0) : DataRowKey(0, range.to);
+    const std::string end =
+        range.to.empty() ? DataRowsEnd(scope_.keyspace) : DataRowKey(scope_.keyspace, range.to);
     FLOTILLA_RETURN_IF_ERROR(
-        scope_.rows.Walk(scope_.engine, DataRowKey(0, range.from), end, visit));
+        scope_.rows.Walk(scope_.engine, DataRowKey(scope_.keyspace, range.from), end, visit));
     return damage;
   }
 
@@ -224,7 +225,7 @@ class PartRunner {
     if (is_redis && result.code != ResultCode::kOk) refusal_ = result;
     result.conditions_held = true;
     FLOTILLA_ASSIGN_OR_RETURN(CollectedIntents collected,
-                              CollectIntents(KeysWritten(result), nested.changes(), scope_.rows));
+                              CollectIntents(KeysWritten(result), nested.changes(), scope_));
     intents_ = std::move(collected.intents);
     intent_bytes_ = collected.bytes;
     if (intent_bytes_ > scope_.limits.max_command_bytes) refusal_ = {.code = ResultCode::kTooLarge};

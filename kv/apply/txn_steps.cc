@@ -97,6 +97,7 @@ absl::StatusOr<CommandResult> TxnSteps::Prepare(TxnId id, const TxnBody& body,
   TxnPart& part = prepared.part;
   part.number = ++scope.revision;
   part.user = scope.user;
+  part.keyspace = scope.keyspace;
   if (id.number == 0) id.number = part.number;
   part.id = id;
   part.prepared = {slots, Here()};
@@ -182,7 +183,7 @@ absl::StatusOr<CommandResult> TxnSteps::Run(const FinishTxn& finish, const Comma
 absl::StatusOr<CommandResult> TxnSteps::Run(const RecordIntents& record,
                                             const CommandScope& scope) {
   const std::shared_ptr<const TxnPart> found = applied_.txns.FindPart(record.id);
-  if (found == nullptr || found->is_recorded()) return CommandResult();
+  if (found == nullptr || !found->MayBeRecorded()) return CommandResult();
   TxnPart part = *found;
   part.recorded_after = scope.revision;
   FLOTILLA_RETURN_IF_ERROR(RecordChangesOf(part, rows_, scope));
@@ -198,7 +199,7 @@ absl::Status TxnSteps::Settle(const TxnId& id, const LogPosition& prepare,
   if (part == nullptr) return absl::OkStatus();
   FLOTILLA_CHECK_MSG(!part->prepared.position.is_none(), "an abort would apply the intents");
   if (part->prepared.position == prepare)
-    FLOTILLA_RETURN_IF_ERROR(ApplyIntents(*part, rows_, scope));
+    FLOTILLA_RETURN_IF_ERROR(ApplyIntents(*part, rows_, scope.InKeyspace(part->keyspace)));
   const Change::Outcome outcome =
       prepare == part->prepared.position ? Change::Outcome::kCommitted : Change::Outcome::kAborted;
   FLOTILLA_RETURN_IF_ERROR(SetOutcomeOfChanges(scope, *part, outcome));

@@ -10,6 +10,13 @@
 
 namespace flotilla::kv {
 
+// The first keyspaces are the Redis databases of the same numbers. Only database 0 has leases and
+// watches (decision 53).
+inline constexpr uint32_t kDatabaseCount = 16;
+constexpr bool IsOtherDatabase(uint64_t keyspace) {
+  return keyspace != 0 && keyspace < kDatabaseCount;
+}
+
 // The nodes keep what concerns the whole cluster in this keyspace, such as its users. Clients
 // cannot name it, and its rows always have the default limits.
 inline constexpr uint32_t kSystemKeyspace = 255;

@@ -4,11 +4,16 @@
 
 namespace flotilla::kv {
 
-void PutRestorePage(std::string& out, const RestorePage& page) { FieldWriter{out}(page); }
+void PutRestorePage(std::string& out, const RestorePage& page) {
+  FieldWriter{out}(page);
+  if (page.database != 0) FieldWriter{out}(page.database);
+}
 
 RestorePage TakeRestorePage(Decoder& in) {
   RestorePage page;
   FieldReader{in}(page);
+  if (!in.done()) FieldReader{in}(page.database);
+  if (page.database >= kDatabaseCount) in.Fail();
   return page;
 }
 

@@ -2,6 +2,7 @@
 #ifndef FLOTILLA_NODE_API_AUTHORIZER_H_
 #define FLOTILLA_NODE_API_AUTHORIZER_H_
 
+#include <cstdint>
 #include <string_view>
 
 #include "absl/status/status.h"
@@ -17,6 +18,7 @@ enum class Action { kRead, kWrite, kAdministrate };
 struct KeyRange {
   std::string_view from;
   std::string_view to;
+  uint32_t keyspace = 0;
 };
 
 // Lives on the node's executor.
@@ -26,8 +28,8 @@ class Authorizer {
   // kPermissionDenied, or kUnavailable while the rules are uncertain.
   virtual absl::Status Authorize(std::string_view principal, Action action,
                                  const KeyRange& range) = 0;
-  // Whether the principal may read and write every key. If so, the node need not decode the
-  // request.
+  // Whether the principal may read and write every key of database 0. If so, the node need not
+  // decode the request.
   virtual bool AllowsAllKeys(std::string_view principal) = 0;
 };
 

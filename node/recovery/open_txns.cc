@@ -18,8 +18,10 @@ std::vector<OpenTxn> OpenTxnsIn(const kv::AppliedState& state) {
   }
   for (const auto& part : state.txns.parts) {
     for (const kv::KeyLock& lock : part->keys) {
-      if (lock.has_intent && slot_range.Contains(lock.slot))
-        note(part->id).keys.push_back(lock.key);
+      if (!lock.has_intent || !slot_range.Contains(lock.slot)) continue;
+      OpenTxn& txn = note(part->id);
+      txn.keys.push_back(lock.key);
+      txn.database = part->keyspace;
     }
   }
   std::vector<OpenTxn> open;

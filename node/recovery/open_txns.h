@@ -24,6 +24,7 @@ struct OpenTxn {
   kv::TxnId id;
   Outcome outcome = Outcome::kAskHome;
   std::vector<std::string> keys{};  // that it has yet to write in this shard
+  uint32_t database = 0;            // of those keys
 };
 
 // Leaves out what concerns only slots that the shard no longer owns.

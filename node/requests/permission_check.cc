@@ -26,7 +26,7 @@ absl::Status PermissionCheck::Of(std::span<const std::string> keys, kv::Access a
 void PermissionCheck::Need(const kv::KeyUse& use) {
   // The string's terminator makes the key's successor without a copy.
   const std::string_view successor(use.key.c_str(), use.key.size() + 1);
-  const KeyRange range{use.key, use.range_end == nullptr ? successor : *use.range_end};
+  const KeyRange range{use.key, use.range_end == nullptr ? successor : *use.range_end, keyspace_};
   if (use.access != kv::Access::kRead) Need(Action::kWrite, range);
   if (use.access != kv::Access::kWrite) Need(Action::kRead, range);
 }

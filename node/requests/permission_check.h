@@ -17,8 +17,8 @@ namespace flotilla::node {
 // Asks the authorizer about every key of a valid request, and returns the first refusal.
 class PermissionCheck {
  public:
-  PermissionCheck(Authorizer& authorizer, std::string_view principal)
-      : authorizer_(authorizer), principal_(principal) {}
+  PermissionCheck(Authorizer& authorizer, std::string_view principal, uint32_t keyspace)
+      : authorizer_(authorizer), principal_(principal), keyspace_(keyspace) {}
 
   absl::Status Of(const kv::Command& command);
   absl::Status Of(const kv::ReadRequest& read);
@@ -31,6 +31,7 @@ class PermissionCheck {
 
   Authorizer& authorizer_;
   const std::string_view principal_;
+  const uint32_t keyspace_;
   absl::Status verdict_;
 };
 

@@ -33,8 +33,7 @@ std::vector<sharding::Slot> SlotsOfRows(const storage::Engine& engine,
       const auto owner = engine.Get(kv::OwnerRowKey(kv::DecodeFieldRowKey(row_key).hash));
       if (owner.ok() && owner->has_value()) row_key = **owner;
     }
-    if (row_key > kv::DataRowKey(0, "") && row_key < kv::DataRowsEnd(0))
-      slots.push_back(sharding::SlotOf(kv::UserKey(row_key)));
+    if (kv::IsRowOfDatabase(row_key)) slots.push_back(sharding::SlotOf(kv::UserKey(row_key)));
   }
   return slots;
 }

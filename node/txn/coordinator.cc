@@ -136,7 +136,7 @@ void Coordinator::Prepare(const kv::TxnId& id, Attempt& attempt) {
         attempt.voting_ends_at, lifetime_.Guard([this, id, shard](WriteReply reply) {
           OnVote(id, shard, std::move(reply));
         }),
-        attempt.call->write.request.context);
+        attempt.call->write.request);
   }
 }
 

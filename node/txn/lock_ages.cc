@@ -47,7 +47,7 @@ void LockAges::Tick(absl::FunctionRef<bool(const kv::TxnId&)> is_preparing) {
 // Its time for voting is over. So if it commits, it has all its locks by now, and it precedes every
 // later write.
 void LockAges::RecordIfStuck(const kv::TxnPart& part, Age& age) {
-  if (context_.applied.history.ranges == 0 || part.is_recorded() || !context_.IsLeader()) return;
+  if (context_.applied.history.ranges == 0 || !part.MayBeRecorded() || !context_.IsLeader()) return;
   if (context_.Now() < age.next_recording || !IsStuck(part.number) || !part.HasIntents()) return;
   age.next_recording = context_.Now() + kBetweenInquiries;
   // Unlike a proposal, this is refused if the cluster's version is too low.

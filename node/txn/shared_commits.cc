@@ -23,7 +23,7 @@ FLOTILLA_LIMIT(Duration, kLongestWaitToShare, 250ms, 20ms);
 void SharedCommits::Run(PendingWrite write, kv::Command command) {
   Call call{std::move(write), std::get<kv::BeginTxn>(std::move(command.operation)).body,
             command.identity, std::move(command.user), context_.Now()};
-  if (std::string name = QueueNameOf(call); !name.empty() && command.keyspace == 0) {
+  if (std::string name = QueueNameOf(call); !name.empty()) {
     const auto [place, is_new] = queues_.try_emplace(name, Queue{.began = call.arrived});
     if (Queue& queue = place->second; !is_new) {
       queue.waiting.push_back(std::move(call));
@@ -60,6 +60,7 @@ std::string SharedCommits::QueueNameOf(const Call& call) const {
   std::string name;
   FieldWriter{name}.Flags(body.operations.empty(), body.call.is_transaction, body.call.resp3);
   PutString(name, request.context.principal);
+  PutVarint(name, kv::KeyspaceOf(View(request.command)));
   for (const std::string_view key : keys) PutString(name, key);
   return name;
 }
@@ -143,7 +144,9 @@ void SharedCommits::RunTogether(std::vector<Call> calls, std::string queue) {
     deadline = std::min(deadline, call.write.request.context.deadline);
   }
   write.request.command =
-      MakeBytes(kv::EncodeCommand({.operation = kv::BeginTxn{body}, .user = calls.front().user}));
+      MakeBytes(kv::EncodeCommand({.keyspace = kv::KeyspaceOf(View(write.request.command)),
+                                   .operation = kv::BeginTxn{body},
+                                   .user = calls.front().user}));
   write.done = [this, calls = std::move(calls), failures = failures_](WriteReply reply) mutable {
     OnSharedReply(std::move(calls), std::move(reply), /*may_retry=*/failures == failures_);
   };

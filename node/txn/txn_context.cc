@@ -9,11 +9,12 @@ namespace flotilla::node {
 
 namespace {
 
-WriteRequest RequestForStep(kv::Operation step, MonoTime deadline, std::string user = {}) {
+WriteRequest RequestForStep(kv::Operation step, MonoTime deadline, std::string user = {},
+                            uint32_t keyspace = 0) {
   return {.context = NodeRequestUntil(deadline),
           .target = {},
-          .command = MakeBytes(
-              kv::EncodeCommand({.operation = std::move(step), .user = std::move(user)}))};
+          .command = MakeBytes(kv::EncodeCommand(
+              {.keyspace = keyspace, .operation = std::move(step), .user = std::move(user)}))};
 }
 
 }  // namespace
@@ -29,8 +30,10 @@ void TxnContext::SendStep(kv::Operation step, MonoTime deadline, WriteDone done)
 }
 
 void TxnContext::SendPrepare(kv::PrepareTxn prepare, MonoTime deadline, WriteDone done,
-                             const RequestContext& caller) const {
-  WriteRequest request = RequestForStep(std::move(prepare), deadline, caller.principal);
+                             const WriteRequest& begin) const {
+  const RequestContext& caller = begin.context;
+  WriteRequest request = RequestForStep(std::move(prepare), deadline, caller.principal,
+                                        kv::KeyspaceOf(View(begin.command)));
   if (env.tracer != nullptr && caller.sampled) {
     request.context.sampled = true;
     request.context.traceparent = caller.traceparent;

@@ -63,7 +63,7 @@ struct TxnContext {
   // These go to the owner of the slot that they address.
   void SendStep(kv::Operation step, MonoTime deadline, WriteDone done) const;
   void SendPrepare(kv::PrepareTxn prepare, MonoTime deadline, WriteDone done,
-                   const RequestContext& caller) const;
+                   const WriteRequest& begin) const;
   void SendRead(kv::ReadOperation read, MonoTime deadline, ReadDone done) const;
 };
 

@@ -99,6 +99,9 @@ void TxnLockWaiters::Insert(Waiter waiter, size_t bytes) {
     return Refuse(waiter, Overloaded("too many requests wait for the locks of transactions"));
   }
   waiter.permit = *std::move(permit);
+  const auto* const write = std::get_if<PendingWrite>(&waiter.request);
+  waiter.keyspace = write != nullptr ? kv::KeyspaceOf(View(write->request.command))
+                                     : std::get<PendingRead>(waiter.request).request.read.keyspace;
   waiter.shard_version = context_.applied.descriptor.version;
   earliest_ = std::min(earliest_.value_or(waiter.until), waiter.until);
   if (waiter.has_reservation) return Propose(waiters_.insert(waiters_.begin(), std::move(waiter)));
@@ -153,7 +156,7 @@ kv::LockHolder TxnLockWaiters::FindHolder(Waiter& waiter) const {
   if (!applied.txns.HasLocks()) return waiter.holder = kv::kNoLockHolder;
   const kv::LockTable locks(applied);
   for (const UsedKeys& keys : waiter.keys) {
-    waiter.holder = locks.Find(keys.AsUse());
+    waiter.holder = locks.Find(waiter.keyspace, keys.AsUse());
     if (waiter.holder != kv::kNoLockHolder) return waiter.holder;
   }
   for (const auto& part : applied.txns.parts) {

@@ -59,6 +59,7 @@ class TxnLockWaiters {
     Kind kind = Kind::kPlain;
     std::variant<PendingWrite, PendingRead> request;
     std::vector<UsedKeys> keys{};
+    uint32_t keyspace = 0;  // decides which locks it meets, but not its place in the queue
     MonoTime until{};
     kv::LockHolder holder = kv::kNoLockHolder;  // that it has met last
     // The state in which it did.

@@ -20,13 +20,14 @@
 namespace flotilla {
 inline namespace client_v1 {
 
-// kAdminister allows reading, writing and granting within the prefix. With an empty prefix it also
-// allows managing the cluster and its users.
+// kAdminister allows reading, writing and granting within the prefix. With an empty prefix in
+// database 0 it also allows managing the cluster and its users, and covers all databases.
 enum class Permission : uint8_t { kRead = 1, kWrite = 2, kAdminister = 3 };
 
 struct AccessGrant {
   Permission permission = Permission::kRead;
-  std::string prefix;  // empty: all keys
+  std::string prefix;     // empty: all keys
+  uint32_t database = 0;  // the Redis database of those keys
 };
 
 struct AccessRole {

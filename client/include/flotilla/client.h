@@ -11,6 +11,7 @@
 
 #include <chrono>
 #include <cstddef>
+#include <cstdint>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -42,6 +43,8 @@ struct ClientOptions {
   // The zone that this program runs in, as in the nodes' --zone. Stale reads then go to a replica
   // in that zone, if there is one that answers.
   std::string zone{};
+  // The Redis database of all keys, from 0 to 15. Only database 0 has watches, leases and locks.
+  uint32_t database = 0;
 };
 
 class FLOTILLA_EXPORT Client final : public KvClient {

@@ -133,6 +133,7 @@ void ReplicaRequests::MeasureRewrites(PendingWrite write, std::vector<kv::redis:
   read.request.context.principal = kNodePrincipal;
   read.request.context.deadline = write.request.context.deadline;
   read.request.level = ReadLevel::kStale;
+  read.request.read.keyspace = kv::KeyspaceOf(View(write.request.command));
   read.request.read.operation = kv::redis::TrialReadFor(calls.back(), now_ms);
   // Every read is answered, and one that outlasts the replica gets an error.
   read.done = [this, now_ms, bytes, left = std::move(calls),

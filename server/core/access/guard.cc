@@ -44,16 +44,19 @@ absl::Status Guard::Authorize(std::string_view principal, node::Action action,
   // The request was let in a moment ago, and its retry will be asked for credentials.
   if (principal.empty()) return absl::UnavailableError("access control has just been switched on");
   const Account* const account = policy_.Find(principal);
-  if (account != nullptr && account->KeysTo(action).Covers(range)) return absl::OkStatus();
+  if (account != nullptr && account->KeysTo(action, range.keyspace).Covers(range))
+    return absl::OkStatus();
   // A denial is final, so it must not come from a policy that may lack a grant.
   FLOTILLA_RETURN_IF_ERROR(CheckCertain());
   constexpr size_t kShownBytes = 128;
   audit_.Warning("permission_denied", {{"user", principal},
                                        {"action", NameOf(action)},
-                                       {"key", range.from.substr(0, kShownBytes)}});
+                                       {"key", range.from.substr(0, kShownBytes)},
+                                       {"database", uint64_t{range.keyspace}}});
   return absl::PermissionDeniedError(
       absl::StrCat("user ", AbslView(principal), " may not ", NameOf(action),
-                   administers ? " the cluster" : " all the keys of this request"));
+                   administers ? " the cluster" : " all the keys of this request",
+                   range.keyspace == 0 ? "" : absl::StrCat(" in database ", range.keyspace)));
 }
 
 bool Guard::AllowsAllKeys(std::string_view principal) {
@@ -64,10 +67,11 @@ bool Guard::AllowsAllKeys(std::string_view principal) {
          account->KeysTo(node::Action::kWrite).Covers({});
 }
 
-bool Guard::Allows(std::string_view principal, node::Action action, const std::string& key) const {
+bool Guard::Allows(std::string_view principal, node::Action action, const std::string& key,
+                   uint32_t database) const {
   if (!policy_.enabled) return knows_policy();
   const Account* const account = policy_.Find(principal);
-  return account != nullptr && account->KeysTo(action).Covers({key, key + '\0'});
+  return account != nullptr && account->KeysTo(action, database).Covers({key, key + '\0'});
 }
 
 UserQuota* Guard::LimitedQuotaOf(const std::string& user) {

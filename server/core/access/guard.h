@@ -60,7 +60,8 @@ class Guard final : public node::Authorizer {
                          const node::KeyRange& range) override;
   bool AllowsAllKeys(std::string_view principal) override;
   // Goes by the last known policy, however old, and writes nothing to the audit log.
-  bool Allows(std::string_view principal, node::Action action, const std::string& key) const;
+  bool Allows(std::string_view principal, node::Action action, const std::string& key,
+              uint32_t database) const;
 
   // The reference stays valid, even if the user is removed.
   UserQuota& QuotaOf(const std::string& user) { return quotas_[user]; }

@@ -17,18 +17,25 @@ constexpr uint8_t kPolicyVersion = 1;
 
 using Roles = std::map<std::string_view, const v1::Role*>;
 
-KeySet KeysOf(const internal::v1::Account& account, const Roles& roles, v1::Permission permission) {
-  std::vector<std::string> prefixes;
+decltype(Account::keys) KeysOf(const internal::v1::Account& account, const Roles& roles) {
+  std::map<std::pair<node::Action, uint32_t>, std::vector<std::string>> prefixes;
+  const auto add = [&](v1::Permission permission, uint32_t database, const std::string& prefix) {
+    const bool administers = permission == v1::PERMISSION_ADMINISTER;
+    if (administers || permission == v1::PERMISSION_READ)
+      prefixes[{node::Action::kRead, database}].push_back(prefix);
+    if (administers || permission == v1::PERMISSION_WRITE)
+      prefixes[{node::Action::kWrite, database}].push_back(prefix);
+    if (administers) prefixes[{node::Action::kAdministrate, database}].push_back(prefix);
+  };
   for (const std::string& name : account.roles()) {
-    if (name == kAdminRole) prefixes.emplace_back();
+    if (name == kAdminRole) add(v1::PERMISSION_ADMINISTER, 0, "");
     if (!roles.contains(name)) continue;
-    for (const v1::Grant& grant : roles.at(name)->grants()) {
-      if (grant.permission() == permission || grant.permission() == v1::PERMISSION_ADMINISTER) {
-        prefixes.push_back(grant.prefix());
-      }
-    }
+    for (const v1::Grant& grant : roles.at(name)->grants())
+      add(grant.permission(), grant.database(), grant.prefix());
   }
-  return KeySet(std::move(prefixes));
+  decltype(Account::keys) keys;
+  for (auto& [use, list] : prefixes) keys.emplace(use, std::move(list));
+  return keys;
 }
 
 UserLimits LimitsOf(const v1::UserLimits& limits) {
@@ -58,15 +65,20 @@ absl::Status DecodePolicy(std::string_view bytes, StoredPolicy& stored) {
   return is_whole ? absl::OkStatus() : absl::DataLossError("the access policy is damaged");
 }
 
+const KeySet& Account::KeysTo(node::Action action, uint32_t database) const {
+  static const auto* const kNone = new KeySet();
+  if (database != 0 && IsAdministrator()) database = 0;
+  const auto found = keys.find({action, database});
+  return found == keys.end() ? *kNone : found->second;
+}
+
 Policy Policy::Of(const StoredPolicy& stored) {
   Policy policy{stored.revision(), stored.enabled(), stored.guarded_since(), stored.session_key()};
   Roles roles;
   for (const v1::Role& role : stored.roles()) roles[role.name()] = &role;
   for (const internal::v1::Account& account : stored.accounts()) {
     policy.accounts[account.name()] = {.password_hash = account.password_hash(),
-                                       .keys = {KeysOf(account, roles, v1::PERMISSION_READ),
-                                                KeysOf(account, roles, v1::PERMISSION_WRITE),
-                                                KeysOf(account, roles, v1::PERMISSION_ADMINISTER)},
+                                       .keys = KeysOf(account, roles),
                                        .limits = LimitsOf(account.limits())};
     for (const internal::v1::StoredToken& token : account.tokens()) {
       policy.tokens[token.digest()] = {

@@ -2,9 +2,9 @@
 #ifndef FLOTILLA_SERVER_CORE_ACCESS_POLICY_H_
 #define FLOTILLA_SERVER_CORE_ACCESS_POLICY_H_
 
-#include <array>
 #include <map>
 #include <string>
+#include <utility>
 
 #include "absl/status/statusor.h"
 #include "base/clock.h"
@@ -35,11 +35,12 @@ struct UserLimits {
 };
 
 struct Account {
-  const KeySet& KeysTo(node::Action action) const { return keys[static_cast<size_t>(action)]; }
+  // An administrator of the cluster, who could grant any permission, has all in every database.
+  const KeySet& KeysTo(node::Action action, uint32_t database = 0) const;
   bool IsAdministrator() const { return KeysTo(node::Action::kAdministrate).Covers({}); }
 
   std::string password_hash;
-  std::array<KeySet, 3> keys;  // by node::Action
+  std::map<std::pair<node::Action, uint32_t>, KeySet> keys;  // by action and database
   UserLimits limits;
 };
 

@@ -6,6 +6,7 @@
 #include "base/net/certificate_names.h"
 #include "base/status_macros.h"
 #include "flotilla/internal/v1/access_policy.pb.h"
+#include "kv/commands/limits.h"
 #include "kv/expiry.h"
 #include "server/core/access/secrets.h"
 
@@ -209,6 +210,8 @@ class Change {
           !v1::Permission_IsValid(grant.permission())) {
         return absl::InvalidArgumentError("a grant is to read, to write or to administer");
       }
+      if (grant.database() >= kv::kDatabaseCount)
+        return absl::InvalidArgumentError("databases are numbered from 0 to 15");
       Drop(grant);
       *role_->add_grants() = grant;
     }
@@ -218,7 +221,8 @@ class Change {
   absl::Status RevokePermissions() {
     for (const v1::Grant& grant : request_.role().grants()) {
       if (!Drop(grant))
-        return absl::NotFoundError("the role has no grant with exactly this permission and prefix");
+        return absl::NotFoundError(
+            "the role has no grant with exactly this permission and prefix in this database");
     }
     return absl::OkStatus();
   }
@@ -226,7 +230,8 @@ class Change {
   bool Drop(const v1::Grant& grant) {
     const int before = role_->grants_size();
     EraseIf(role_->mutable_grants(), [&](const v1::Grant& one) {
-      return one.permission() == grant.permission() && one.prefix() == grant.prefix();
+      return one.permission() == grant.permission() && one.prefix() == grant.prefix() &&
+             one.database() == grant.database();
     });
     return role_->grants_size() < before;
   }
@@ -263,7 +268,7 @@ absl::Status MayChange(const Policy& policy, const std::string& caller,
   const bool is_on_grants = request.change() == v1::ACCESS_CHANGE_GRANT_PERMISSIONS ||
                             request.change() == v1::ACCESS_CHANGE_REVOKE_PERMISSIONS;
   const auto is_own = [account](const v1::Grant& grant) {
-    return account->KeysTo(node::Action::kAdministrate)
+    return account->KeysTo(node::Action::kAdministrate, grant.database())
         .Covers({grant.prefix(), EndOfPrefix(grant.prefix())});
   };
   if (account != nullptr && is_on_grants && !grants.empty() &&

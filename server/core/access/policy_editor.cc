@@ -5,6 +5,8 @@
 #include <utility>
 
 #include "flotilla/internal/v1/access_policy.pb.h"
+#include "kv/cluster_version.h"
+#include "node/api/errors.h"
 #include "node/api/members.h"
 
 namespace flotilla::server {
@@ -30,6 +32,16 @@ absl::Status CallerUnconfirmed() {
 
 absl::Status PolicyTooLarge() {
   return absl::FailedPreconditionError("all users and roles together would exceed 1 MiB");
+}
+
+// An earlier release would apply a grant for another database to database 0.
+absl::Status CheckDatabases(const v1::Role& role, const node::Node& node) {
+  const auto is_default = [](const v1::Grant& grant) { return grant.database() == 0; };
+  if (std::all_of(role.grants().begin(), role.grants().end(), is_default)) return absl::OkStatus();
+  const uint32_t version = node.Status().cluster_version;
+  if (version >= kv::kVersionWithDatabases) return absl::OkStatus();
+  return absl::FailedPreconditionError(
+      node::NeedsUpgrade(kv::kVersionWithDatabases, version).message);
 }
 
 // The backup's roles win, so that its users have the permissions that they had.
@@ -71,6 +83,7 @@ void PolicyEditor::Load(StoredPolicy& stored, Done done) {
 
 void PolicyEditor::Describe(const std::string& caller, v1::GetAccessResponse& response, Done done) {
   if (!guard_.IsCertain()) return done(CallerUnconfirmed());
+  response.set_supports_databases(node_.Status().cluster_version >= kv::kVersionWithDatabases);
   const auto stored = std::make_shared<StoredPolicy>();
   Load(*stored, [stored, caller, &response, done = std::move(done)](const absl::Status& loaded) {
     if (loaded.ok()) DescribePolicy(*stored, caller, response);
@@ -87,6 +100,7 @@ void PolicyEditor::Change(const std::string& caller, const v1::ChangeAccessReque
     return done(
         absl::InvalidArgumentError("a password has at most 1024 bytes, and a change 64 KiB"));
   }
+  if (absl::Status fits = CheckDatabases(request.role(), node_); !fits.ok()) return done(fits);
   const auto edit = std::make_shared<Edit>(
       Edit{request,
            response,
@@ -104,6 +118,9 @@ void PolicyEditor::Restore(std::string_view policy,
   const auto backup = std::make_shared<StoredPolicy>();
   if (!DecodePolicy(policy, *backup).ok()) {
     return done(absl::InvalidArgumentError("the backup's users are malformed"));
+  }
+  for (const v1::Role& role : backup->roles()) {
+    if (absl::Status fits = CheckDatabases(role, node_); !fits.ok()) return done(fits);
   }
   const auto own = std::make_shared<StoredPolicy>();
   Load(*own, [this, backup, own, done](const absl::Status& loaded) {

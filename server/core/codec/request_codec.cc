@@ -6,6 +6,7 @@
 #include <variant>
 
 #include "absl/strings/str_cat.h"
+#include "base/decimal.h"
 #include "base/status_macros.h"
 #include "flotilla/v1/kv.pb.h"
 #include "kv/command.h"
@@ -187,18 +188,25 @@ absl::StatusOr<NodeRequest> ToRead(DecodedRead decoded, const EffectiveHeader& h
   return NodeRequest(std::move(request));
 }
 
+absl::StatusOr<uint32_t> DatabaseNamed(const std::string& keyspace) {
+  if (keyspace.empty() || keyspace == "default") return 0;
+  const int64_t number = ParseDecimal(keyspace).value_or(-1);
+  if (number >= 0 && number < kv::kDatabaseCount) return static_cast<uint32_t>(number);
+  constexpr size_t kShown = 64;
+  return absl::InvalidArgumentError(
+      absl::StrCat("there is no keyspace \"", keyspace.substr(0, kShown),
+                   "\", only the default (empty) and the databases 1 to 15"));
+}
+
 absl::StatusOr<NodeRequest> ToNode(DecodedOperation decoded, const EffectiveHeader& header,
                                    uint64_t sequence, node::RequestContext context,
                                    const RequestOptions& options, ClientOperation& out) {
-  if (!header.keyspace().empty() && header.keyspace() != "default") {
-    constexpr size_t kShown = 64;
-    return absl::InvalidArgumentError(absl::StrCat("there is no keyspace \"",
-                                                   header.keyspace().substr(0, kShown),
-                                                   "\", only the default (empty)"));
-  }
-  if (std::holds_alternative<kv::Command>(decoded.body)) {
+  FLOTILLA_ASSIGN_OR_RETURN(const uint32_t database, DatabaseNamed(header.keyspace()));
+  if (auto* const command = std::get_if<kv::Command>(&decoded.body)) {
+    command->keyspace = database;
     return ToWrite(decoded, header, sequence, std::move(context), options, out);
   }
+  std::get<DecodedRead>(decoded.body).read.keyspace = database;
   return ToRead(std::get<DecodedRead>(std::move(decoded.body)), header, std::move(context),
                 options);
 }

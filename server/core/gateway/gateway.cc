@@ -211,8 +211,8 @@ void Gateway::RunOnSnapshot(ClientOperation operation, InFlight request,
   // The views are dropped in the node's name, so the node would not ask the guard.
   if (refusal.ok() && closes && guard() != nullptr) {
     const auto& page = std::get<kv::ScanPage>(read.read.operation);
-    const absl::Status allowed =
-        guard()->Authorize(read.context.principal, node::Action::kRead, {page.from, page.to});
+    const absl::Status allowed = guard()->Authorize(read.context.principal, node::Action::kRead,
+                                                    {page.from, page.to, read.read.keyspace});
     if (!allowed.ok()) refusal = node::NotAuthorized(allowed);
   }
   if (!refusal.ok()) {

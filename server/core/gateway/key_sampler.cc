@@ -26,10 +26,10 @@ void ListCountedKeys(const kv::Command& command, OperationKind kind, kv::KeyVisi
 
 }  // namespace
 
-void KeySampler::CountScript(std::span<const std::string> keys, std::string_view user,
-                             MonoTime now) {
+void KeySampler::CountScript(std::span<const std::string> keys, uint32_t database,
+                             std::string_view user, MonoTime now) {
   if (!Picks(now)) return;
-  for (const std::string& key : keys) Add({kv::Access::kRead, key}, user);
+  for (const std::string& key : keys) Add({kv::Access::kRead, key}, database, user);
   EndSample(/*decoded_bytes=*/0);
 }
 
@@ -44,25 +44,29 @@ void KeySampler::BeginWindow(MonoTime now) {
 void KeySampler::Sample(const ClientOperation& operation) {
   if (const auto* const read = std::get_if<node::ReadRequest>(&operation.request)) {
     if (!std::holds_alternative<kv::redis::CopyKeys>(read->read.operation)) {
-      kv::ListKeys(read->read, [&](const kv::KeyUse& use) { Add(use, read->context.principal); });
+      kv::ListKeys(read->read, [&](const kv::KeyUse& use) {
+        Add(use, read->read.keyspace, read->context.principal);
+      });
     }
     return EndSample(/*decoded_bytes=*/0);
   }
   const auto& write = std::get<node::WriteRequest>(operation.request);
   if (const auto command = kv::DecodeCommand(View(write.command)); command.ok()) {
-    ListCountedKeys(*command, operation.answer.kind,
-                    [&](const kv::KeyUse& use) { Add(use, write.context.principal); });
+    ListCountedKeys(*command, operation.answer.kind, [&](const kv::KeyUse& use) {
+      Add(use, command->keyspace, write.context.principal);
+    });
   }
   EndSample(View(write.command).size());
 }
 
-void KeySampler::Add(const kv::KeyUse& use, std::string_view user) {
+void KeySampler::Add(const kv::KeyUse& use, uint32_t database, std::string_view user) {
   ++current_.work;
   const bool reads = use.access == kv::Access::kRead;
   const node::Action action = reads ? node::Action::kRead : node::Action::kWrite;
-  if (use.range_end != nullptr || (guard_ != nullptr && !guard_->Allows(user, action, use.key)))
+  if (use.range_end != nullptr ||
+      (guard_ != nullptr && !guard_->Allows(user, action, use.key, database)))
     return;
-  const auto [place, is_new] = current_.tallies.try_emplace(use.key);
+  const auto [place, is_new] = current_.tallies.try_emplace(std::pair(use.key, database));
   Tally& tally = place->second;
   const auto weight = static_cast<double>(current_.stride);
   (reads ? tally.reads : tally.writes) += weight;
@@ -97,11 +101,11 @@ void KeySampler::Window::ForgetRareKeys() {
   absl::erase_if(tallies, [&](const auto& one) { return one.second.total() <= *median; });
   key_bytes = 0;
   // The order does not escape from a sum.
-  for (const auto& [key, tally] : tallies) key_bytes += key.size();
+  for (const auto& [key, tally] : tallies) key_bytes += key.first.size();
 }
 
 std::vector<KeyRate> KeySampler::Rates(MonoTime now) const {
-  std::map<std::string_view, Tally> sums;
+  std::map<std::pair<std::string_view, uint32_t>, Tally> sums;
   // The first requests after a pause must not pass for a high rate.
   Duration covered = std::chrono::seconds(1);
   uint64_t stride = 1;
@@ -124,7 +128,8 @@ std::vector<KeyRate> KeySampler::Rates(MonoTime now) const {
     // error, and what the gaps between the samples may hide.
     const double total = sum.total();
     if (total * total < 4 * sum.variance || total < static_cast<double>(stride)) continue;
-    rates.push_back({std::string(key), sum.reads / seconds, sum.writes / seconds});
+    rates.push_back(
+        {std::string(key.first), sum.reads / seconds, sum.writes / seconds, key.second});
   }
   return rates;
 }

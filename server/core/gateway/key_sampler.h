@@ -13,6 +13,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "absl/container/flat_hash_map.h"
@@ -27,6 +28,7 @@ struct KeyRate {
   std::string key;
   double reads_per_second = 0;
   double writes_per_second = 0;
+  uint32_t database = 0;
 
   friend bool operator==(const KeyRate&, const KeyRate&) = default;
 };
@@ -48,7 +50,8 @@ class KeySampler {
     if (Picks(operation.answer.received)) Sample(operation);
   }
   // Counts a read of each key. Scripts share their reads or skip them, so Count leaves those out.
-  void CountScript(std::span<const std::string> keys, std::string_view user, MonoTime now);
+  void CountScript(std::span<const std::string> keys, uint32_t database, std::string_view user,
+                   MonoTime now);
 
   // Returns the keys with enough samples for an estimate, in key order.
   std::vector<KeyRate> Rates(MonoTime now) const;
@@ -70,7 +73,7 @@ class KeySampler {
     uint64_t stride = 1;  // each sample stands for this many requests
     size_t work = 0;      // since the stride has last doubled
     size_t key_bytes = 0;
-    absl::flat_hash_map<std::string, Tally> tallies{};
+    absl::flat_hash_map<std::pair<std::string, uint32_t>, Tally> tallies{};  // by key and database
   };
 
   bool Picks(MonoTime now) {
@@ -79,7 +82,7 @@ class KeySampler {
   }
   void BeginWindow(MonoTime now);
   void Sample(const ClientOperation& operation);
-  void Add(const kv::KeyUse& use, std::string_view user);
+  void Add(const kv::KeyUse& use, uint32_t database, std::string_view user);
   void EndSample(size_t decoded_bytes);
 
   const Guard* const guard_;

@@ -96,6 +96,7 @@ class SnapshotPage final : public std::enable_shared_from_this<SnapshotPage>, pr
         clock_(clock),
         account_(budget),
         context_(std::move(request.context)),
+        keyspace_(request.read.keyspace),
         page_(std::get<kv::ScanPage>(std::move(request.read.operation))),
         use_(std::move(use)),
         done_(std::move(done)),
@@ -105,7 +106,7 @@ class SnapshotPage final : public std::enable_shared_from_this<SnapshotPage>, pr
     if (!opens_) return ReadViews();
     kv::OpenSnapshot open{std::move(use_.ranges)};
     if (open.ranges.empty()) open.ranges = {{page_.from, page_.to}};
-    node_.Read({.context = context_, .read = {.operation = std::move(open)}},
+    node_.Read({.context = context_, .read = {.keyspace = keyspace_, .operation = std::move(open)}},
                [self = shared_from_this()](node::ReadReply reply) {
                  if (!reply.error.ok()) return self->OnDone(reply.error);
                  auto opened = kv::OpenSnapshotResult::From(std::move(reply.result));
@@ -144,7 +145,8 @@ class SnapshotPage final : public std::enable_shared_from_this<SnapshotPage>, pr
       const sharding::SlotRange shard = *page.slots;
       node_.Read({.context = context_,
                   .level = node::ReadLevel::kStale,
-                  .read = {.operation = kv::ScanView{use_.snapshot.view, std::move(page)}}},
+                  .read = {.keyspace = keyspace_,
+                           .operation = kv::ScanView{use_.snapshot.view, std::move(page)}}},
                  [self = shared_from_this(), shard, slots, range](node::ReadReply reply) {
                    if (reply.error.ok() && self->is_running()) {
                      reply.error = self->Admit(shard, reply.result);
@@ -210,6 +212,7 @@ class SnapshotPage final : public std::enable_shared_from_this<SnapshotPage>, pr
   const Clock& clock_;
   AnswerAccount account_;  // for the pages of the shards, until they are merged
   const node::RequestContext context_;
+  const uint32_t keyspace_;
   const kv::ScanPage page_;
   SnapshotUse use_;
   const bool opens_ = use_.snapshot.view == 0;
@@ -234,7 +237,8 @@ void GetAtOneMoment(node::Node& node, Executor& executor, const Clock& clock,
   for (std::string& key : keys) begin.body.operations.emplace_back(kv::ReadKey{std::move(key)});
   node::WriteRequest write{
       .context = std::move(request.context),
-      .command = MakeBytes(kv::EncodeCommand({.operation = std::move(begin)}))};
+      .command = MakeBytes(
+          kv::EncodeCommand({.keyspace = request.read.keyspace, .operation = std::move(begin)}))};
   std::make_shared<ReadOnlyTxn>(node, executor, clock, std::move(write), std::move(done))->Try();
 }
 

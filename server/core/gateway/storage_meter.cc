@@ -54,7 +54,12 @@ void StorageMeter::BeginNextUser() {
   }
   bytes_ = 0;
   work_ = {};
-  ranges_ = guard_.policy().Find(due_.back())->KeysTo(node::Action::kWrite).ranges();
+  ranges_.clear();
+  const Account& account = *guard_.policy().Find(due_.back());
+  for (uint32_t database = 0; database < kv::kDatabaseCount; ++database) {
+    for (const KeySet::Range& range : account.KeysTo(node::Action::kWrite, database).ranges())
+      ranges_.emplace_back(database, range);
+  }
   executor_.Post([this] { BeginNextRange(); });
 }
 
@@ -72,7 +77,8 @@ void StorageMeter::BeginNextRange() {
     guard_.QuotaOf(due_.back()).SetStoredBytes(bytes_);
     return EndUser();
   }
-  const KeySet::Range range = std::move(ranges_.back());
+  const auto [database, range] = std::move(ranges_.back());
+  database_ = database;
   ranges_.pop_back();
   Walk({.from = range.from, .to = range.to, .count_only = true, .counts_bytes = true},
        WalkPosition(1));
@@ -83,7 +89,7 @@ void StorageMeter::Read(kv::ScanPage page) {
       node::NodeRequestUntil(guard_.clock().Now() + std::chrono::seconds(10));
   node_.Read({.context = context,
               .level = node::ReadLevel::kStale,
-              .read = {.operation = std::move(page)}},
+              .read = {.keyspace = database_, .operation = std::move(page)}},
              [this, sent = guard_.clock().Now()](node::ReadReply reply) {
                work_ += WorkOfRead(reply, sent, guard_.clock().Now());
                OnReply(std::move(reply));
@@ -96,8 +102,9 @@ void StorageMeter::OnPage(kv::ReadResult page) {
 }
 
 void StorageMeter::OnDone(const node::Error& error) {
-  // After an error the user keeps the last figure.
-  if (!error.ok()) return EndUser();
+  // After an error the user keeps the last figure. A database that the cluster's version lacks is
+  // empty.
+  if (!error.ok() && error.code != absl::StatusCode::kUnimplemented) return EndUser();
   BeginNextRange();
 }
 

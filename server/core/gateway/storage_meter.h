@@ -7,6 +7,7 @@
 
 #include <map>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "node/node.h"
@@ -46,7 +47,9 @@ class StorageMeter final : private KeyWalk {
   Executor& executor_;
   std::map<std::string, Pace> paces_;  // by user
   std::vector<std::string> due_;       // the users of this round; the last one is being measured
-  std::vector<KeySet::Range> ranges_;  // of that user, still to be walked
+  // That user's ranges that are still to be walked, each with its database.
+  std::vector<std::pair<uint32_t, KeySet::Range>> ranges_;
+  uint32_t database_ = 0;  // of the current walk
   uint64_t bytes_ = 0;
   Duration work_{0};
 };

@@ -136,7 +136,8 @@ class BackupService final : public RpcService {
     }
     node_.Write({.context = NewContext(),
                  .target = {.shard = shard},
-                 .command = MakeBytes(kv::EncodeCommand({.operation = std::move(page)}))},
+                 .command = MakeBytes(
+                     kv::EncodeCommand({.keyspace = page.database, .operation = std::move(page)}))},
                 [&response, done](const node::WriteReply& reply) {
                   response.set_result(kv::EncodeResult(reply.result));
                   done(StatusOf(reply.error));

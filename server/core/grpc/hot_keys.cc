@@ -45,7 +45,7 @@ void KeepHottest(std::vector<KeyRate> rates, const Guard& guard, const std::stri
   });
   const uint32_t limit = request.limit() == 0 ? kDefaultHotKeys : request.limit();
   for (KeyRate& rate : rates) {
-    if (!guard.Allows(user, node::Action::kRead, rate.key)) continue;
+    if (!guard.Allows(user, node::Action::kRead, rate.key, rate.database)) continue;
     const uint32_t slot = sharding::SlotOf(rate.key).value;
     if (slot < request.first_slot() || slot > LastSlotOf(request)) continue;
     if (std::cmp_equal(response.keys_size(), limit)) {
@@ -55,6 +55,7 @@ void KeepHottest(std::vector<KeyRate> rates, const Guard& guard, const std::stri
     v1::HotKey& hot = *response.add_keys();
     hot.set_key(std::move(rate.key));
     hot.set_slot(slot);
+    hot.set_database(rate.database);
     hot.set_reads_per_second(rate.reads_per_second);
     hot.set_writes_per_second(rate.writes_per_second);
   }
@@ -75,7 +76,7 @@ struct HotKeysRound {
 
   // Returns the sums in key order, and notes in `response` what they lack.
   std::vector<KeyRate> Sum(v1::ListHotKeysResponse& response) const {
-    std::map<std::string, std::pair<double, double>> sums;
+    std::map<std::pair<std::string, uint32_t>, std::pair<double, double>> sums;
     for (const auto& [id, answer] : answers) {
       if (!answer.status.ok()) {
         v1::ListHotKeysResponse::MissingNode& missing = *response.add_missing_nodes();
@@ -84,14 +85,15 @@ struct HotKeysRound {
       }
       if (answer.response.has_more()) response.set_has_more(true);
       for (const v1::HotKey& hot : answer.response.keys()) {
-        auto& [reads, writes] = sums[hot.key()];
+        auto& [reads, writes] = sums[{hot.key(), hot.database()}];
         reads += hot.reads_per_second();
         writes += hot.writes_per_second();
       }
     }
     std::vector<KeyRate> rates;
     rates.reserve(sums.size());
-    for (const auto& [key, sum] : sums) rates.push_back({key, sum.first, sum.second});
+    for (const auto& [key, sum] : sums)
+      rates.push_back({key.first, sum.first, sum.second, key.second});
     return rates;
   }
 

@@ -256,8 +256,7 @@ bool RedisConnection::Dispatch(Parsed& parsed) {
   } else if (const auto slot = found.on_node != nullptr && !client_.transaction.has_value()
                                    ? SlotOfScript(words)
                                    : std::nullopt) {
-    if (!batch_.AcceptsScript(*slot, words)) return false;
-    batch_.AddScript(*slot, words);
+    return batch_.TryAddScript(*slot, words);
   } else if (!batch_.empty()) {
     return false;
   } else if (!found.error.empty()) {

@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/decimal.h"
+#include "server/core/redis/channel_commands.h"
 #include "server/core/redis/login.h"
 #include "server/core/redis/node_commands.h"
 
@@ -11,8 +12,10 @@ namespace flotilla::server::redis {
 
 namespace {
 
-Reply Ping(Client& /*client*/, const Words& words) {
+Reply Ping(Client& client, const Words& words) {
   if (words.size() > 2) return WrongArity("ping");
+  if (IsInSubscribedMode(client))
+    return ArrayHead(2) + Bulk("pong") + Bulk(words.size() == 2 ? words[1] : "");
   return words.size() == 2 ? Bulk(words[1]) : "+PONG\r\n";
 }
 
@@ -71,8 +74,9 @@ void Hello(Client& client, const Words& words, ReplyTo done) {
 Reply Select(Client& client, const Words& words) {
   const std::optional<int64_t> database = ParseDecimal(words[1]);
   if (!database.has_value()) return kNotAnInteger;
-  if (*database >= 0) client.wants_other_database = *database > 0;
-  return words[1] == "0" ? kOk : Error("ERR SELECT is not allowed in cluster mode");
+  const bool exists = *database >= 0 && *database < kv::kDatabaseCount;
+  client.database = exists ? static_cast<uint32_t>(*database) : kNoDatabase;
+  return exists ? kOk : Error("ERR DB index is out of range");
 }
 
 Reply SetReadLevel(Client& client, const Words& words) {
@@ -91,14 +95,17 @@ Reply Wait(Client& client, const Words& words) {
 }
 
 Reply Quit(Client& client, const Words& /*words*/) {
+  client.service.subscriptions.RemoveAll(client);
   client.quits = true;
   return kOk;
 }
 
 Reply Reset(Client& client, const Words& /*words*/) {
+  client.service.subscriptions.RemoveAll(client);
   LogOut(client);
   client.name.clear();
-  client.resp3 = client.watch_failed = client.wants_other_database = false;
+  client.resp3 = client.watch_failed = false;
+  client.database = 0;
   client.redirect = client.RedirectsByDefault();
   client.read_level = node::ReadLevel::kLinearizable;
   client.transaction.reset();
@@ -112,13 +119,21 @@ Reply GetName(Client& client, const Words& /*words*/) {
   return client.name.empty() ? Null(client.resp3) : Bulk(client.name);
 }
 
+const char* FlagsOf(const Client& client) {
+  if (client.service.blocked.IsBlocked(client)) return "b";
+  return client.transaction.has_value() ? "x" : usual_flag;
+}
+
 // Libraries expect the fields that are always 0 here.
 std::string Describe(const Client& client) {
+  const auto& names = client.subscriber.names;
+  const char* const usual_flag = client.subscriber.is_subscribed() ? "P" : "N";
   return absl::StrCat(
       "id=", client.id, " addr=", client.auth->credentials().address, " name=", client.name,
       " age=", (client.service.gateway.clock().Now() - client.connected) / std::chrono::seconds(1),
-      " idle=0 flags=", client.transaction.has_value() ? "x" : "N", " db=0 sub=0 psub=0 multi=",
-      client.transaction.has_value() ? std::ssize(client.transaction->commands) : -1,
+      " idle=0 flags=", FlagsOf(client), " db=", client.database, " sub=", names[kChannel].size(),
+      " psub=", names[kChannelPattern].size(), " ssub=", names[kShardChannel].size(),
+      " multi=", client.transaction.has_value() ? std::ssize(client.transaction->commands) : -1,
       " fd=0 qbuf=0 qbuf-free=0 argv-mem=0 obl=0 oll=0 omem=0 tot-mem=0 user=", UserOf(client),
       " resp=", client.resp3 ? 3 : 2, "\n");
 }
@@ -143,15 +158,34 @@ Reply ClientList(Client& client, const Words& words) {
   }
   if (words.size() > 2) {
     if (words.size() != 4 || !Is(words[2], "type")) return kSyntaxError;
-    for (const char* absent : {"master", "replica", "slave", "pubsub"}) {
+    for (const char* absent : {"master", "replica", "slave"}) {
       if (Is(words[3], absent)) return Verbatim(client, "");
     }
-    if (!Is(words[3], "normal")) return Error("ERR Unknown client type '" + words[3] + "'");
+    if (!Is(words[3], "normal") && !Is(words[3], "pubsub"))
+      return Error("ERR Unknown client type '" + words[3] + "'");
   }
   for (const auto& [id, each] : clients) {
+    if (words.size() > 2 && Is(words[3], "pubsub") != each->subscriber.is_subscribed()) continue;
     if (MaySee(client, *each)) text += Describe(*each);
   }
   return Verbatim(client, text);
+}
+
+Reply Unblock(Client& client, const Words& words) {
+  if (words.size() > 4) return kSyntaxError;
+  const bool fails = words.size() == 4 && Is(words[3], "error");
+  if (words.size() == 4 && !fails && !Is(words[3], "timeout"))
+    return Error("ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR");
+  const std::optional<int64_t> id = ParseDecimal(words[2]);
+  if (!id.has_value()) return kNotAnInteger;
+  Service& service = client.service;
+  const auto found = service.clients.find(static_cast<uint64_t>(*id));
+  if (found == service.clients.end()) return Count(0);
+  const Client& other = *found->second;
+  if (!MaySee(client, other) || !service.blocked.IsBlocked(other)) return Count(0);
+  service.blocked.Release(other, fails ? Error("UNBLOCKED client unblocked via CLIENT UNBLOCK")
+                                       : kv::redis::NullArray(other.resp3));
+  return Count(1);
 }
 
 Reply SetInfo(Client& /*client*/, const Words& words) {
@@ -190,6 +224,7 @@ constexpr NodeCommand kConnectionCommands[] = {
     {"client|info", 2, ClientInfo},
     {"client|list", -2, ClientList},
     {"client|redirect", 3, Redirect},
+    {"client|unblock", -3, Unblock},
 };
 
 }  // namespace

@@ -170,7 +170,7 @@ void KeyCounter::ReleaseWaiters() {
 void KeyCounter::ReadStale(kv::ScanPage page, node::ReadDone done) {
   node_.Read({.context = node::NodeRequestUntil(clock_.Now() + std::chrono::seconds(5)),
               .level = node::ReadLevel::kStale,
-              .read = {.operation = std::move(page)}},
+              .read = {.keyspace = database_, .operation = std::move(page)}},
              std::move(done));
 }
 

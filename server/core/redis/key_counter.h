@@ -1,5 +1,5 @@
-// Estimates the number of keys for INFO (decision 41). A put does not know whether it adds a key,
-// so only a walk can tell. The counter works only when asked, and for a twentieth of the time.
+// Estimates the keys of a database for INFO (decision 41). A put does not know whether it adds a
+// key, so only a walk can tell. The counter works only when asked, and for a twentieth of the time.
 //
 // An update finds the shards that have changed, and counts them in turn until its time is used up.
 // Hashing spreads keys evenly, so it assumes that the others have grown as the counted ones have.
@@ -31,8 +31,8 @@ struct KeyCounts {
 // Lives on the node's executor, which stops before the counter is destroyed.
 class KeyCounter final : private KeyWalk {
  public:
-  KeyCounter(node::Node& node, Executor& executor, const Clock& clock)
-      : node_(node), executor_(executor), clock_(clock) {}
+  KeyCounter(node::Node& node, Executor& executor, const Clock& clock, uint32_t database = 0)
+      : node_(node), executor_(executor), clock_(clock), database_(database) {}
 
   // `done` runs at once if the counter must rest, and otherwise within two seconds.
   void Update(const std::vector<ShardRange>& ranges, Task done);
@@ -66,6 +66,7 @@ class KeyCounter final : private KeyWalk {
   node::Node& node_;
   Executor& executor_;
   const Clock& clock_;
+  const uint32_t database_;
   std::vector<Shard> shards_{1};  // they ascend and cover every slot
   MonoTime rests_until_ = MonoTime::min();
   MonoTime recent_until_ = MonoTime::min();

@@ -1,5 +1,6 @@
-// Commands on all keys.
+// Commands on all keys of a database.
 #include <algorithm>
+#include <deque>
 #include <memory>
 #include <string>
 #include <utility>
@@ -36,7 +37,7 @@ class KeyspaceWalk : public KeyWalk, public std::enable_shared_from_this<Keyspac
     form_.from = pattern.substr(0, std::min(pattern.find_first_of("*?[\\\xff"),
                                             client_.service.options.limits->max_key_bytes));
     form_.to = EndOfPrefix(form_.from);
-    Walk(std::move(form_), std::move(position));
+    Walk(form_, std::move(position));
   }
 
  protected:
@@ -44,13 +45,21 @@ class KeyspaceWalk : public KeyWalk, public std::enable_shared_from_this<Keyspac
   virtual Reply Result() = 0;
   virtual Reply Failure(const node::Error& error) { return ToReply(error); }
 
-  Caller caller() const { return client_.AsCaller(admission_); }
+  Caller caller() const {
+    Caller caller = client_.AsCaller(admission_);
+    caller.keyspace = database_;
+    return caller;
+  }
+  void OnDone(const node::Error& error) override {
+    Respond(error.ok() ? Result() : Failure(error));
+  }
   void Respond(Reply reply) {
     account_.Release(account_.held());
     done_(std::move(reply));
   }
 
   Client& client_;
+  uint32_t database_ = client_.database;
   // Counts the keys that the walk holds, so the gateway refuses pages when many walks hold many.
   AnswerAccount account_{client_.service.gateway.budget()};
   kv::ScanPage form_{.keys_only = true};
@@ -61,7 +70,6 @@ class KeyspaceWalk : public KeyWalk, public std::enable_shared_from_this<Keyspac
         caller(), {.operation = std::move(page)}, node::ReadLevel::kLinearizable,
         [self = shared_from_this()](node::ReadReply reply) { self->OnReply(std::move(reply)); });
   }
-  void OnDone(const node::Error& error) final { Respond(error.ok() ? Result() : Failure(error)); }
 
   const std::shared_ptr<JointAdmission> admission_ = std::make_shared<JointAdmission>();
   ReplyTo done_;
@@ -133,9 +141,22 @@ class Drawing final : public KeyspaceWalk {
 
 class Flushing final : public KeyspaceWalk {
  public:
-  using KeyspaceWalk::KeyspaceWalk;
+  Flushing(Client& client, ReplyTo done, std::deque<uint32_t> databases)
+      : KeyspaceWalk(client, std::move(done)), databases_(std::move(databases)) {}
+
+  void BeginNextDatabase() {
+    database_ = databases_.front();
+    databases_.pop_front();
+    Begin(keys_);
+  }
 
  private:
+  void OnDone(const node::Error& error) override {
+    if (error.ok() && !databases_.empty()) return BeginNextDatabase();
+    // For FLUSHALL, the databases that the cluster's version lacks are empty.
+    const bool is_missing = error.code == absl::StatusCode::kUnimplemented && !databases_.empty();
+    KeyspaceWalk::OnDone(is_missing ? node::Error() : error);
+  }
   void OnPage(kv::ReadResult page) override {
     deletes_left_ = page.rows.size();
     if (deletes_left_ == 0) return Continue();
@@ -159,6 +180,8 @@ class Flushing final : public KeyspaceWalk {
     return Error("UNKNOWN some keys may be left: " + error.message);
   }
 
+  const WalkPosition keys_ = AllKeysOf(client_);
+  std::deque<uint32_t> databases_;  // after the current one
   bool has_begun_ = false;
   size_t deletes_left_ = 0;
   node::Error error_;
@@ -195,16 +218,35 @@ void RandomKey(Client& client, const Words& /*words*/, ReplyTo done) {
   std::make_shared<Drawing>(client, std::move(done))->Begin(std::move(position));
 }
 
+// FLUSHALL leaves out the other databases in which the user may write nothing.
+std::deque<uint32_t> DatabasesToFlush(const Client& client, bool all) {
+  if (!all) return {client.database};
+  const Guard* const guard = client.service.gateway.guard();
+  const Account* const account =
+      guard != nullptr && guard->is_enabled() ? guard->policy().Find(client.auth->user()) : nullptr;
+  std::deque<uint32_t> databases;
+  for (uint32_t database = 0; database < kv::kDatabaseCount; ++database) {
+    if (database == client.database || account == nullptr ||
+        !account->KeysTo(node::Action::kWrite, database).ranges().empty())
+      databases.push_back(database);
+  }
+  return databases;
+}
+
 void Flush(Client& client, const Words& words, ReplyTo done) {
   if (words.size() > 2 || (words.size() == 2 && !Is(words[1], "sync") && !Is(words[1], "async")))
     return done(kSyntaxError);
   if (std::optional<Reply> refusal = RefuseUnconfirmed(client)) return done(*std::move(refusal));
+  std::deque<uint32_t> databases = DatabasesToFlush(client, /*all=*/words[0] == "flushall");
   // Each delete is checked as well, but a refusal among them would come too late for the others.
   if (Guard* const guard = client.service.gateway.guard(); guard != nullptr) {
-    const absl::Status allowed = guard->Authorize(client.auth->user(), node::Action::kWrite, {});
-    if (absl::IsPermissionDenied(allowed)) return done(ToReply(node::NotAuthorized(allowed)));
+    for (const uint32_t database : databases) {
+      const absl::Status allowed =
+          guard->Authorize(client.auth->user(), node::Action::kWrite, {.keyspace = database});
+      if (absl::IsPermissionDenied(allowed)) return done(ToReply(node::NotAuthorized(allowed)));
+    }
   }
-  std::make_shared<Flushing>(client, std::move(done))->Begin(AllKeysOf(client));
+  std::make_shared<Flushing>(client, std::move(done), std::move(databases))->BeginNextDatabase();
 }
 
 constexpr NodeCommand kKeyspaceCommands[] = {

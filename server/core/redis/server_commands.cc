@@ -40,7 +40,8 @@ std::string ServerSection(const Client& client) {
 std::string ClientsSection(const Client& client) {
   const uint64_t limit = client.service.options.host.max_connections;
   return InfoLine("connected_clients", client.service.clients.size()) +
-         (limit == 0 ? "" : InfoLine("maxclients", limit)) + InfoLine("blocked_clients", 0);
+         (limit == 0 ? "" : InfoLine("maxclients", limit)) +
+         InfoLine("blocked_clients", client.service.blocked.count());
 }
 
 // Memory sets no limit on the data, so `maxmemory` is 0 whatever the node's budget is.
@@ -69,32 +70,43 @@ std::string StatsSection(const Client& client) {
          InfoLine("total_net_input_bytes", traffic.bytes_received) +
          InfoLine("total_net_output_bytes", traffic.bytes_sent) +
          InfoLine("rejected_connections", RefusedConnections(service) - traffic.earlier_refusals) +
-         InfoLine("evicted_keys", 0);
+         InfoLine("evicted_keys", 0) +
+         InfoLine("pubsub_channels", service.subscriptions.Of(kChannel).size()) +
+         InfoLine("pubsub_patterns", service.subscriptions.Of(kChannelPattern).size());
 }
 
 // DBSIZE needs the same right. Guard::Authorize would fail without a majority, and would write each
 // of a monitor's calls to the audit log.
-bool MayCountKeys(const Client& client) {
+bool MayCountKeys(const Client& client, uint32_t database) {
   const Guard* const guard = client.service.gateway.guard();
   if (guard == nullptr || !guard->is_enabled()) return true;
   const Account* const account = guard->policy().Find(client.auth->user());
-  return account != nullptr && account->KeysTo(node::Action::kRead).Covers({});
+  return account != nullptr && account->KeysTo(node::Action::kRead, database).Covers({});
 }
 
-std::string KeyspaceSection(const Client& client) {
-  if (!MayCountKeys(client)) return "";
+std::string KeyspaceLine(const Client& client, uint32_t database) {
+  if (!MayCountKeys(client, database)) return "";
   KeyCounts sum;
   for (const ShardRange& range : client.service.topology.ranges()) {
     if (!client.Covers(range)) continue;
-    const std::optional<KeyCounts> counts = client.service.key_counter.Estimate(range.slot_range);
+    const std::optional<KeyCounts> counts =
+        client.service.key_counters[database].Estimate(range.slot_range);
     if (!counts.has_value()) return "";
     sum.Add(*counts, 1);
   }
   if (std::llround(sum.keys) == 0) return "";
   const auto now = static_cast<double>(kv::UnixMillis(client.service.gateway.clock().WallNow()));
   const double ttl = sum.expiry_times > 0 ? sum.sum_of_expiry_times / sum.expiry_times - now : 0;
-  return absl::StrCat("db0:keys=", std::llround(sum.keys), ",expires=", std::llround(sum.expiring),
+  return absl::StrCat("db", database, ":keys=", std::llround(sum.keys),
+                      ",expires=", std::llround(sum.expiring),
                       ",avg_ttl=", std::llround(std::max(0.0, ttl)), "\r\n");
+}
+
+std::string KeyspaceSection(const Client& client) {
+  std::string lines;
+  for (uint32_t database = 0; database < kv::kDatabaseCount; ++database)
+    lines += KeyspaceLine(client, database);
+  return lines;
 }
 
 struct InfoSection {
@@ -132,8 +144,22 @@ Reply InfoReply(const Client& client, const Words& words) {
 }
 
 void UpdateKeyCount(Client& client, const Words& words, Task done) {
-  if (!AsksForSection(words, "keyspace") || !MayCountKeys(client)) return done();
-  client.service.key_counter.Update(client.service.topology.ranges(), std::move(done));
+  if (!AsksForSection(words, "keyspace")) return done();
+  struct Updates {
+    size_t left;
+    Task done;
+  };
+  const auto updates = std::make_shared<Updates>(Updates{kv::kDatabaseCount, std::move(done)});
+  const auto on_updated = [updates] {
+    if (--updates->left == 0) updates->done();
+  };
+  for (uint32_t database = 0; database < kv::kDatabaseCount; ++database) {
+    if (MayCountKeys(client, database)) {
+      client.service.key_counters[database].Update(client.service.topology.ranges(), on_updated);
+    } else {
+      on_updated();
+    }
+  }
 }
 
 void Info(Client& client, const Words& words, ReplyTo done) {
@@ -155,7 +181,7 @@ Reply GetConfig(Client& client, const Words& words) {
       {"appendonly", "yes"},
       {"cluster-enabled", "yes"},
       {"cluster-require-full-coverage", "no"},
-      {"databases", "1"},
+      {"databases", std::to_string(kv::kDatabaseCount)},
       {"maxclients", std::to_string(client.service.options.host.max_connections)},
       {"maxmemory", "0"},
       {"maxmemory-policy", "noeviction"},

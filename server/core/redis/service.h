@@ -3,6 +3,7 @@
 #ifndef FLOTILLA_SERVER_CORE_REDIS_SERVICE_H_
 #define FLOTILLA_SERVER_CORE_REDIS_SERVICE_H_
 
+#include <deque>
 #include <map>
 #include <memory>
 #include <optional>
@@ -16,6 +17,8 @@
 #include "server/core/access/input_budget.h"
 #include "server/core/codec/shared_limits.h"
 #include "server/core/gateway/shard_caller.h"
+#include "server/core/redis/blocked_clients.h"
+#include "server/core/redis/channel_bus.h"
 #include "server/core/redis/key_counter.h"
 #include "server/core/redis/scan_cursors.h"
 #include "server/core/redis/topology.h"
@@ -27,6 +30,10 @@ namespace flotilla::server::redis {
 
 // About what a call to a shard takes while it is under way, besides its keys and values.
 inline constexpr size_t kCallBytes = 1 << 10;
+
+// The database of a connection whose SELECT has failed. Some clients ignore that error, and would
+// otherwise go on with the keys of another database.
+inline constexpr uint32_t kNoDatabase = kv::kDatabaseCount;
 
 // What INFO reports about the process. It leaves out what is null or 0.
 struct HostFigures {
@@ -69,9 +76,14 @@ struct Service {
   Service(node::Node& node, std::shared_ptr<ShardCaller> shard_caller, ServiceOptions given)
       : options(std::move(given)),
         gateway(shard_caller->gateway()),
+        broadcaster(node.broadcaster()),
+        channels(node.broadcaster(), subscriptions),
         shards(std::move(shard_caller)),
-        topology(node, shards->ranges(), gateway.clock(), options.address, options.cluster_address),
-        key_counter(node, gateway.executor(), gateway.clock()) {}
+        topology(node, shards->ranges(), gateway.clock(), options.address,
+                 options.cluster_address) {
+    for (uint32_t database = 0; database < kv::kDatabaseCount; ++database)
+      key_counters.emplace_back(node, gateway.executor(), gateway.clock(), database);
+  }
 
   const ServiceOptions options;
   const CallPolicy policy{.read_kind = kKindOf<kv::redis::ReadCall>,
@@ -81,13 +93,16 @@ struct Service {
   InputBudget own_input{256 << 20};
   InputBudget& input = options.input != nullptr ? *options.input : own_input;
   Gateway& gateway;
+  const node::Broadcaster& broadcaster;       // knows the cluster version
   std::map<uint64_t, const Client*> clients;  // by id; outlives the calls of `shards`
+  Subscriptions subscriptions{input};
+  ChannelBus channels;
   // By client, the task that follows its PipelineBatch. It owns the connection, so a batch that
   // kept it would never be freed if the server ended first.
   absl::flat_hash_map<uint64_t, Task> running_batches;
   const std::shared_ptr<ShardCaller> shards;
   Topology topology;
-  KeyCounter key_counter;
+  std::deque<KeyCounter> key_counters;  // by database
   const MonoTime started = gateway.clock().Now();
   Random random{options.seed};
   ScanCursors cursors{random.Below(UINT64_MAX)};
@@ -100,6 +115,7 @@ struct Service {
       *shards,
       policy,
       {options.limits, AnswerInScript, options.sequences, ~options.seed, options.script_limits}};
+  BlockedClients blocked{*shards};  // keeps connections alive too
 };
 
 // What lies between MULTI and EXEC.
@@ -108,14 +124,14 @@ struct Transaction {
   size_t bytes = 0;       // of all commands, also the refused ones
   size_t kept_bytes = 0;  // of `commands`
   bool has_error = false;
-  bool began_in_other_database = false;  // DISCARD undoes a queued SELECT
 };
 
 // The state of one connection that commands can read and change.
 struct Client {
   // `joint` is for a call that is one of several parts of a command.
   Caller AsCaller(std::shared_ptr<JointAdmission> joint = nullptr) const {
-    return {service.policy, *auth, std::move(joint)};
+    return {
+        .policy = service.policy, .auth = *auth, .joint = std::move(joint), .keyspace = database};
   }
   bool RedirectsByDefault() const { return on_cluster_port || service.options.redirect; }
   // Whether commands on all keys include the range. A client that follows MOVED asks every master.
@@ -141,12 +157,13 @@ struct Client {
   bool redirect = RedirectsByDefault();
   node::ReadLevel read_level = node::ReadLevel::kLinearizable;
   bool quits = false;
-  // The last SELECT named a database other than 0. Some clients ignore its error, and their writes
-  // would then replace the keys of database 0.
-  bool wants_other_database = false;
+  bool has_hung_up = false;  // it sends no more, and may never read another reply
+  uint32_t database = 0;     // or kNoDatabase
   std::optional<Transaction> transaction;
   std::vector<kv::redis::WatchedKey> watched;
+  uint32_t watched_database = 0;
   bool watch_failed = false;
+  Subscriber subscriber{};
 };
 
 // Takes a command's reply. It keeps the connection alive until it has run.

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "node/api/errors.h"
+#include "server/core/redis/channel_commands.h"
 #include "server/core/redis/exec.h"
 #include "server/core/redis/node_commands.h"
 #include "server/core/redis/script_commands.h"
@@ -14,9 +15,12 @@ namespace flotilla::server::redis {
 
 namespace {
 
+constexpr const char* kWatchesOtherDatabase =
+    "-ERR keys of another database are watched, and a transaction can use only one\r\n";
+
 Reply Multi(Client& client, const Words& /*words*/) {
   if (client.transaction.has_value()) return Error("ERR MULTI calls can not be nested");
-  client.transaction.emplace().began_in_other_database = client.wants_other_database;
+  client.transaction.emplace();
   return kOk;
 }
 
@@ -28,7 +32,6 @@ Reply Unwatch(Client& client, const Words& /*words*/) {
 
 Reply Discard(Client& client, const Words& words) {
   if (!client.transaction.has_value()) return Error("ERR DISCARD without MULTI");
-  client.wants_other_database = client.transaction->began_in_other_database;
   client.transaction.reset();
   return Unwatch(client, words);
 }
@@ -56,6 +59,8 @@ void Watch(Client& client, const Words& words, ReplyTo done) {
   std::optional<Reply> refusal = RefuseWatchCount(client, words.size() - 1);
   if (!refusal.has_value())
     refusal = Redirection(client, sharding::SlotOf(words[1]), /*writes=*/true);
+  if (client.watched.empty()) client.watched_database = client.database;
+  if (client.watched_database != client.database) refusal = kWatchesOtherDatabase;
   client.watch_failed |= refusal.has_value();
   if (refusal.has_value()) return done(*std::move(refusal));
   std::map<sharding::Slot, Words> by_slot;
@@ -90,6 +95,8 @@ void Exec(Client& client, const Words& /*words*/, ReplyTo done) {
   if (transaction.has_error)
     return done(Error("EXECABORT Transaction discarded because of previous errors."));
   if (watch_failed) return done(ExecAborted(client));
+  if (!watched.empty() && client.watched_database != client.database)
+    return done(kWatchesOtherDatabase);
   if (auto refusal = RefuseWatchCount(client, watched.size())) return done(*std::move(refusal));
   RunQueued(client, std::move(transaction.commands), std::move(watched), std::move(done));
 }
@@ -106,16 +113,21 @@ std::span<const NodeCommand> TransactionCommands() { return kTransactionCommands
 Reply Enqueue(Client& client, const Lookup& found, Words words) {
   Transaction& transaction = *client.transaction;
   transaction.bytes += BytesOf(words);
-  // EXEC answers a SELECT only after the writes behind it have run, so it must take effect now.
-  if (found.on_node != nullptr && words[0] == "select") found.on_node->answer(client, words);
   std::optional<Reply> refusal;
-  if (transaction.bytes > client.service.options.limits->max_command_bytes) {
+  if (found.on_node != nullptr && words[0] == "select" &&
+      words[1] != std::to_string(client.database)) {
+    client.database = kNoDatabase;
+    refusal = Error("ERR a transaction cannot change the database; send SELECT before MULTI");
+  } else if (transaction.bytes > client.service.options.limits->max_command_bytes) {
     refusal = Error("ERR the transaction exceeds max-command-size");
   } else if (found.on_keys != nullptr) {
-    std::vector<Part> parts;
+    Parts parts;
     if (!found.on_keys->LacksValue(words)) refusal = Route(client, *found.on_keys, words, parts);
   } else if (IsScriptStep(*found.on_node)) {
     refusal = RefuseDeclaredKeys(client, words);
+  } else if (IsPublish(words)) {
+    if (const node::Error error = RefusePublish(client, words); !error.ok())
+      refusal = ToReply(error);
   } else if (found.on_node->answer == nullptr) {
     refusal = Error("ERR Command not allowed inside a transaction");
   }

@@ -159,6 +159,7 @@ std::string HotKeysJson(const v1::ListHotKeysResponse& response) {
   ShownList list{.has_more = response.has_more()};
   for (const v1::HotKey& hot : response.keys()) {
     list.items.push_back({{"key", JsonOfBytes(hot.key())},
+                          {"database", hot.database()},
                           {"slot", hot.slot()},
                           {"reads_per_second", hot.reads_per_second()},
                           {"writes_per_second", hot.writes_per_second()}});

@@ -45,9 +45,11 @@ def test_import_recognizes_every_file_of_redis(shell: Shell, source: Wire) -> No
     assert shell.records() == {}
 
 
-def test_a_replayed_aof_writes_only_database_0(shell: Shell, source: Wire) -> None:
-    shell.run(f"redis-cli -p {shell.node.redis_port} --pipe <{AOF}", code=1)
+def test_a_replayed_aof_keeps_its_databases(shell: Shell, source: Wire, wires: list[Wire]) -> None:
+    shell.run(f"redis-cli -p {shell.node.redis_port} --pipe <{AOF}")
     assert shell.records() == dict.fromkeys("abde", "0")
+    assert wires[0].pipeline([["select", 1], ["dbsize"], ["get", "b"]]) == [
+        OK, b":2\r\n", b"$1\r\n1\r\n"]
 
 
 def test_commands_that_move_data_point_to_copy(shell: Shell, source: Wire,
@@ -57,23 +59,3 @@ def test_commands_that_move_data_point_to_copy(shell: Shell, source: Wire,
     for name in "RESTORE", "restore-asking", "MIGRATE", "REPLICAOF", "slaveof", "psync":
         reply = wires[0](name, "no", "one").decode()
         assert reply.startswith(f"-ERR unknown command '{name}', ") and COPY in reply
-
-
-@pytest.mark.parametrize("way_back", [["select", 0], ["reset"]])
-def test_a_refused_select_stops_writes_on_its_connection(wires: list[Wire],
-                                                         way_back: list[object]) -> None:
-    wire = wires[0]
-    assert wire.pipeline([["set", "a", "0"], ["select", 1]]) == [
-        OK, b"-ERR SELECT is not allowed in cluster mode\r\n"]
-    for reply in wire.pipeline([["del", "a"], ["rename", "a", "b"], ["FLUSHDB"],
-                                ["eval", "redis.call('del', KEYS[1])", 1, "a"]]):
-        assert b"send SELECT 0" in reply
-    assert wire("get", "a") == b"$1\r\n0\r\n"
-    assert wire.pipeline([way_back, ["set", "a", "1"]])[1] == OK
-
-
-def test_a_select_inside_multi_counts_unless_it_is_discarded(wires: list[Wire]) -> None:
-    wire = wires[0]
-    assert wire.pipeline([["multi"], ["select", 1], ["discard"], ["set", "a", "0"]])[-1] == OK
-    assert wire.transaction(["select", 1], ["del", "a"]).startswith(b"-EXECABORT")
-    assert wire.pipeline([["multi"], ["select", 0], ["discard"], ["del", "a"]])[-1][:4] == b"-ERR"

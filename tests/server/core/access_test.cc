@@ -65,7 +65,7 @@ class AccessTest : public testing::Test, public Clock, public Executor {
   }
 
   absl::StatusCode MayWrite(kv::Operation operation) {
-    return node::PermissionCheck(guard_, "ada")
+    return node::PermissionCheck(guard_, "ada", /*keyspace=*/0)
         .Of(kv::Command{.operation = std::move(operation)})
         .code();
   }

@@ -61,7 +61,7 @@ TEST_F(KeySamplerTest, RareKeysMakeRoomAndTheHotOneStays) {
     for (int i = 0; i < 5; ++i) Read("hot");
     std::vector<std::string> keys(2 * KeySampler::kMaxKeys);
     for (size_t i = 0; i < keys.size(); ++i) (keys[i] = std::to_string(i)).resize(length);
-    sampler_.CountScript(keys, "", now_);
+    sampler_.CountScript(keys, /*database=*/0, "", now_);
     EXPECT_LE(Rates().size(), std::min(KeySampler::kMaxKeys, KeySampler::kMaxBytes / length));
     EXPECT_EQ(Rates().back(), (KeyRate{"hot", 5, 0}));
   }
@@ -71,7 +71,7 @@ TEST_F(KeySamplerTest, ScriptsThatShareACommitCountOnceEach) {
   const std::vector<std::string> keys = {"n"};
   kv::TxnBody commit{.conditions = {{.kind = kv::Condition::Kind::kVersion, .key = "n"}}};
   for (int i = 0; i < 7; ++i) {
-    sampler_.CountScript(keys, "", now_);
+    sampler_.CountScript(keys, /*database=*/0, "", now_);
     commit.call.commands.push_back({"incr", "n"});
   }
   Write(kv::BeginTxn{commit}, kKindOf<kv::redis::Call>);

@@ -16,7 +16,8 @@ function row(hot, index, [hottest]) {
   const owner = shards.find((one) => one.first_slot <= hot.slot && hot.slot <= one.last_slot);
   return html("li",
     html("div.grow", keyText(hot.key),
-      html("span.muted", owner && `shard ${owner.shard_id} · `, `slot ${hot.slot}`)),
+      html("span.muted", hot.database ? `database ${hot.database} · ` : "",
+        owner && `shard ${owner.shard_id} · `, `slot ${hot.slot}`)),
     html("span",
       `${count(hot.reads_per_second)} reads/s · ${count(hot.writes_per_second)} writes/s`),
     html("progress.wide", {value: rateOf(hot), max: rateOf(hottest), "aria-hidden": true}));
