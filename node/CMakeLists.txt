@@ -21,6 +21,7 @@ flotilla_library(node
     api/status.cc
     api/transfer_meter.cc
     peer/address_codec.cc
+    peer/broadcaster.cc
     peer/copy_history.cc
     peer/metadata_messages.cc
     peer/envelope.cc
@@ -133,6 +134,8 @@ flotilla_library(node
     api/transfer_meter.h
     api/upgrade_report.h
     peer/address_codec.h
+    peer/broadcast_messages.h
+    peer/broadcaster.h
     peer/copy_history.h
     peer/metadata_messages.h
     peer/envelope.h
@@ -188,6 +191,7 @@ flotilla_library(node
     requests/pending_reads.h
     requests/pending_request.h
     requests/pending_writes.h
+    requests/recent_writes.h
     requests/request_budget.h
     requests/retry_queue.h
     requests/permission_check.h

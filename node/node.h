@@ -25,6 +25,7 @@
 namespace flotilla::node {
 
 class BackupSource;
+class Broadcaster;
 
 class Node : public PeerEvents {
  public:
@@ -61,6 +62,9 @@ class Node : public PeerEvents {
 
   // Use the result at once, and do not keep it. kNotFound: this node has no replica of the shard.
   virtual absl::StatusOr<BackupSource*> BackupSourceOf(ShardId shard) = 0;
+
+  // Reaches the hosts of all other nodes. It lives as long as the node.
+  virtual Broadcaster& broadcaster() = 0;
 
   // Only the metadata leader accepts the next six calls. Another node answers
   // kFailedPrecondition and names the leader.

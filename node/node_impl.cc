@@ -243,6 +243,7 @@ void NodeImpl::Tick() {
     if (IsConnected(peer)) AskForClock(peer);
   }
   transport_.Tick();
+  broadcaster_.Tick(options_.tick);
   for (const auto& [peer, address] : peers_->addresses()) transport_.Seek(peer);
   for (const auto& [peer, record] : reporter_->nodes()) transport_.Seek(peer);
   saved_views_->RemoveUnused();
@@ -338,6 +339,7 @@ void NodeImpl::Fatal(absl::Status status) {
 void NodeImpl::Stop(Duration limit, Task done) {
   state_.phase = NodePhase::kStopping;
   env_.logger.Info("node_stopping");
+  broadcaster_.BeginToStop();
   if (state_.cluster_version >= kv::kVersionWithSavedViews) {
     for (const auto& [shard, replica] : replicas_->running()) {
       for (const SavedViews::View& view : replica->views().All()) saved_views_->Add(view);
@@ -364,7 +366,8 @@ void NodeImpl::StopWhenIdle(MonoTime limit, Task done) {
         if (context_->LacksSpace()) return absl::ResourceExhaustedError("the disk is full");
         return false;
       });
-  if ((handing_over || !has_saved || budget_.requests() > 0) && env_.clock.Now() < limit) {
+  const bool is_busy = budget_.requests() > 0 || !broadcaster_.IsIdle();
+  if ((handing_over || !has_saved || is_busy) && env_.clock.Now() < limit) {
     env_.executor.PostAt(env_.clock.Now() + kStopPoll,
                          lifetime_.Guard([this, limit, done = std::move(done)]() mutable {
                            StopWhenIdle(limit, std::move(done));
@@ -376,6 +379,7 @@ void NodeImpl::StopWhenIdle(MonoTime limit, Task done) {
   retries_.Close(ShuttingDown());
   replicas_->Close(ShuttingDown());
   forwarder_.FailAll(ShuttingDown());
+  broadcaster_.Stop();
   env_.executor.Cancel(tick_timer_);
   outbox_.Flush();
   log_ended_ = true;

@@ -16,6 +16,7 @@
 #include "node/cluster_upgrade.h"
 #include "node/disk_monitor.h"
 #include "node/node.h"
+#include "node/peer/broadcaster.h"
 #include "node/peer/relaying_transport.h"
 #include "node/peer_table.h"
 #include "node/replica/shared/replica_context.h"
@@ -48,6 +49,7 @@ class NodeImpl final : public Node, public ClusterJoin::Listener {
                   absl::AnyInvocable<void(absl::Status)> done) override;
   absl::StatusOr<ScrubProgress> Scrub(ShardId shard, LogIndex after) override;
   absl::StatusOr<BackupSource*> BackupSourceOf(ShardId shard) override;
+  Broadcaster& broadcaster() override { return broadcaster_; }
   void SetNodeDuty(NodeId node, sharding::NodeDuty duty,
                    absl::AnyInvocable<void(absl::Status)> done) override {
     metadata_->SetNodeDuty(node, duty, std::move(done));
@@ -156,6 +158,8 @@ class NodeImpl final : public Node, public ClusterJoin::Listener {
 
   // Asks for the wall clock of a peer if that is due, and sends it a DiskReport along.
   void AskForClock(NodeId peer);
+  // Sends with the next turn, or at once if the node has stopped.
+  void Transmit(NodeId to, const PeerItem& item);
   // Hands one item of a peer's message to the part that it is for (node_peers.cc).
   void Deliver(NodeId from, PeerItem item);
 
@@ -181,6 +185,8 @@ class NodeImpl final : public Node, public ClusterJoin::Listener {
   Outbox outbox_;
   Forwarder forwarder_;
   RetryQueue retries_;
+  Broadcaster broadcaster_{env_.seed,
+                           [this](NodeId to, const PeerItem& item) { Transmit(to, item); }};
   std::unique_ptr<RetiredStates> retired_;
   std::unique_ptr<SpaceReclaimer> reclaimer_;
   std::unique_ptr<ReplicaContext> context_;

@@ -27,6 +27,7 @@ void NodeImpl::OnClusterVersion(uint32_t version) {
   state_.cluster_version = version;
   transport_.SetClusterVersion(version);
   outbox_.SetClusterVersion(version);
+  broadcaster_.SetClusterVersion(version);
   if (version >= kv::kVersionWithIndexRecord) log_->BeginIndexRecords();
   metrics_.cluster_version.Set(version);
 }
@@ -73,6 +74,7 @@ void NodeImpl::Host::OnReachable(NodeId peer, NodeId relay) {
   }
   node_.state_.peer_clocks.OnConnected(peer);
   node_.AskForClock(peer);
+  node_.broadcaster_.OnReachable(peer);
   for (const auto& [shard, replica] : node_.replicas_->running()) replica->OnPeerConnected(peer);
   node_.retries_.Wake();
 }
@@ -91,6 +93,7 @@ void NodeImpl::Host::OnUnreachable(NodeId peer) {
   if (node_.peers_->OnLost(peer)) node_.env_.logger.Warning("peer_lost", {{"peer", peer}});
   node_.forwarder_.OnPeerLost(peer);
   node_.reporter_->OnPeerLost(peer);
+  node_.broadcaster_.OnUnreachable(peer);
   for (const auto& [shard, replica] : node_.replicas_->running()) replica->OnPeerLost(peer);
 }
 
@@ -108,6 +111,11 @@ void NodeImpl::OnPeerMessage(NodeId from, PeerChannel channel, std::string_view 
     env_.logger.Error("peer_message_refused",
                       {{"peer", from}, {"error", std::string(StdView(read.message()))}});
   }
+}
+
+void NodeImpl::Transmit(NodeId to, const PeerItem& item) {
+  context_->Send(to, item);
+  if (log_ended_ && !fatal_) outbox_.Flush();
 }
 
 void NodeImpl::Deliver(NodeId from, PeerItem item) {
@@ -155,9 +163,8 @@ void NodeImpl::Deliver(NodeId from, PeerItem item) {
   } else if (auto* digest = std::get_if<DigestReport>(&item)) {
     if (Replica* replica = addressee_of(*digest)) replica->scrubber().OnReport(*digest);
   } else if (auto* verdict = std::get_if<ScrubVerdict>(&item)) {
-    if (Replica* replica = replicas_->Find(verdict->group)) {
+    if (Replica* replica = replicas_->Find(verdict->group))
       replica->scrubber().OnVerdict(from, *verdict);
-    }
   } else if (auto* asked = std::get_if<ClockQuestion>(&item)) {
     context_->Send(from, ClockAnswer{*asked, kv::UnixMillis(env_.clock.WallNow())});
   } else if (auto* reading = std::get_if<ClockAnswer>(&item)) {
@@ -175,6 +182,10 @@ void NodeImpl::Deliver(NodeId from, PeerItem item) {
     AdoptSettings();
   } else if (auto* order = std::get_if<ShardOrder>(&item)) {
     metadata_->Obey(*order);
+  } else if (auto* broadcast = std::get_if<Broadcast>(&item)) {
+    broadcaster_.OnBroadcast(from, *broadcast);
+  } else if (auto* heard = std::get_if<BroadcastAnswer>(&item)) {
+    broadcaster_.OnAnswer(from, std::move(*heard));
   }
 }
 

@@ -18,6 +18,7 @@
 #include "kv/read.h"
 #include "kv/result.h"
 #include "node/api/request.h"
+#include "node/peer/broadcast_messages.h"
 #include "node/peer/copy_history.h"
 #include "node/peer/metadata_messages.h"
 #include "node/peer/peer_clocks.h"
@@ -192,7 +193,7 @@ using PeerItem =
                  SnapshotOffer, SnapshotData, SnapshotAnswer, RepairRequest, MembershipQuestion,
                  MembershipAnswer, SplitPreparationRequest, SplitPreparationAnswer, MetadataReport,
                  MetadataUpdate, ShardOrder, DigestReport, ScrubVerdict, ClockQuestion, ClockAnswer,
-                 DiskReport, WriteLimit>;
+                 DiskReport, WriteLimit, Broadcast, BroadcastAnswer>;
 
 // Collects items, and packs heartbeats and their replies, of which there is one per group,
 // together.

@@ -14,6 +14,7 @@ flotilla_test(node
     node_test.cc
     shorthand.h
     transfer_meter_test.cc
+    peer/broadcaster_test.cc
     peer/envelope_test.cc
     peer/golden_test.cc
     peer/outbox_test.cc

@@ -7,13 +7,17 @@
 #include <utility>
 #include <vector>
 
+#include "kv/cluster_version.h"
 #include "node/api/errors.h"
 #include "node/node.h"
+#include "node/peer/broadcaster.h"
 
 namespace flotilla::server {
 
 class FakeNode : public node::Node {
  public:
+  FakeNode() { broadcaster_.SetClusterVersion(kv::kNewestClusterVersion); }
+
   // Every write gets the next version, every read finds nothing, unless the test says otherwise.
   std::function<void(node::WriteRequest, node::WriteDone)> on_write =
       [this](const node::WriteRequest&, node::WriteDone done) {
@@ -101,6 +105,7 @@ class FakeNode : public node::Node {
   std::vector<std::pair<sharding::ShardDescriptor, node::Route>> ShardMap() const override {
     return shards;
   }
+  node::Broadcaster& broadcaster() override { return broadcaster_; }
   bool Ready() const override { return ready; }
 
   absl::StatusOr<std::string> OnExchange(std::string_view) override { return ""; }
@@ -112,6 +117,7 @@ class FakeNode : public node::Node {
 
  private:
   uint64_t version_ = 0;
+  node::Broadcaster broadcaster_{1, nullptr};
 };
 
 }  // namespace flotilla::server

@@ -121,13 +121,13 @@ Reply GetName(Client& client, const Words& /*words*/) {
 
 const char* FlagsOf(const Client& client) {
   if (client.service.blocked.IsBlocked(client)) return "b";
-  return client.transaction.has_value() ? "x" : usual_flag;
+  if (client.subscriber.is_subscribed()) return "P";
+  return client.transaction.has_value() ? "x" : "N";
 }
 
 // Libraries expect the fields that are always 0 here.
 std::string Describe(const Client& client) {
   const auto& names = client.subscriber.names;
-  const char* const usual_flag = client.subscriber.is_subscribed() ? "P" : "N";
   return absl::StrCat(
       "id=", client.id, " addr=", client.auth->credentials().address, " name=", client.name,
       " age=", (client.service.gateway.clock().Now() - client.connected) / std::chrono::seconds(1),

@@ -52,9 +52,9 @@ Lookup LookUpOnNode(const std::string& name, const Words& words) {
 
 }  // namespace
 
-std::array<std::span<const NodeCommand>, 7> AllNodeCommands() {
-  return {ConnectionCommands(), TransactionCommands(), ScriptCommands(), KeyspaceCommands(),
-          ServerCommands(),     ClusterCommands(),     ListingCommands()};
+std::array<std::span<const NodeCommand>, 8> AllNodeCommands() {
+  return {ConnectionCommands(), TransactionCommands(), ScriptCommands(),  ChannelCommands(),
+          KeyspaceCommands(),   ServerCommands(),      ClusterCommands(), ListingCommands()};
 }
 
 Lookup LookUp(Words& words) {

@@ -27,11 +27,12 @@ struct NodeCommand {
 std::span<const NodeCommand> ConnectionCommands();
 std::span<const NodeCommand> TransactionCommands();
 std::span<const NodeCommand> ScriptCommands();
+std::span<const NodeCommand> ChannelCommands();
 std::span<const NodeCommand> KeyspaceCommands();
 std::span<const NodeCommand> ServerCommands();
 std::span<const NodeCommand> ClusterCommands();
 std::span<const NodeCommand> ListingCommands();
-std::array<std::span<const NodeCommand>, 7> AllNodeCommands();
+std::array<std::span<const NodeCommand>, 8> AllNodeCommands();
 
 // Exactly one of the three is set.
 struct Lookup {

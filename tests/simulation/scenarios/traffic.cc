@@ -54,6 +54,8 @@ struct ItemKind {
   MessageKind operator()(const node::DigestReport&) { return MessageKind::kDigestReport; }
   MessageKind operator()(const node::ScrubVerdict&) { return MessageKind::kScrubVerdict; }
   MessageKind operator()(const node::WriteLimit&) { return MessageKind::kWriteLimit; }
+  MessageKind operator()(const node::Broadcast&) { return MessageKind::kBroadcast; }
+  MessageKind operator()(const node::BroadcastAnswer&) { return MessageKind::kBroadcastAnswer; }
   MessageKind operator()(const node::DiskReport&) { return MessageKind::kDiskReport; }
   MessageKind operator()(const node::ClockQuestion&) { return MessageKind::kClockQuestion; }
   MessageKind operator()(const node::ClockAnswer&) { return MessageKind::kClockAnswer; }

@@ -43,6 +43,8 @@ enum class MessageKind : uint8_t {
   kShardOrder,
   kDigestReport,
   kScrubVerdict,
+  kBroadcast,
+  kBroadcastAnswer,
   kDiskReport,
   kWriteLimit,
   kClockQuestion,

@@ -74,6 +74,7 @@ class WatchedNode final : public node::Node {
   std::vector<std::pair<sharding::ShardDescriptor, node::Route>> ShardMap() const override {
     return node_->ShardMap();
   }
+  node::Broadcaster& broadcaster() override { return node_->broadcaster(); }
   bool Ready() const override { return node_->Ready(); }
   absl::StatusOr<node::ScrubProgress> Scrub(ShardId shard, LogIndex after) override {
     return node_->Scrub(shard, after);

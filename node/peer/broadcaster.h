@@ -1,0 +1,106 @@
+// Sends messages to all other nodes, outside the log, and collects their answers (decision 52).
+//
+// A peer gets a node's messages in order and at most once. Lost ones are sent again for a few
+// seconds. The sender then skips that peer until it responds, and the peer learns of the gap from
+// the next heartbeat. A node sends no heartbeats before its first message.
+#ifndef FLOTILLA_NODE_PEER_BROADCASTER_H_
+#define FLOTILLA_NODE_PEER_BROADCASTER_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "absl/functional/any_invocable.h"
+#include "node/peer/envelope.h"
+
+namespace flotilla::node {
+
+// Lives on the node's executor.
+class Broadcaster {
+ public:
+  class Listener {
+   public:
+    virtual ~Listener() = default;
+    // Returns this node's answer.
+    virtual std::string OnBroadcast(std::string_view payload) = 0;
+    // This node has missed a message, or cannot tell because their sender has fallen silent.
+    virtual void OnBroadcastsMissed(NodeId from) = 0;
+  };
+  using Transmit = absl::AnyInvocable<void(NodeId, const PeerItem&)>;
+  using Done = absl::AnyInvocable<void(std::vector<std::string> answers)>;
+
+  Broadcaster(uint64_t process, Transmit transmit)
+      : process_(process), transmit_(std::move(transmit)) {}
+
+  // The listener outlives the node's traffic. A node without one gives empty answers.
+  void SetListener(Listener& listener) { listener_ = &listener; }
+  // Requires kv::kVersionWithChannels. `done` runs within seconds, and at once if there is no peer
+  // to wait for.
+  void Send(std::string payload, Done done);
+  uint32_t cluster_version() const { return cluster_version_; }
+  // Callers should then begin nothing that needs a broadcast.
+  bool is_stopping() const { return is_stopping_; }
+
+  // The node calls the rest.
+  void SetClusterVersion(uint32_t version) { cluster_version_ = version; }
+  void OnReachable(NodeId node);
+  void OnUnreachable(NodeId node);
+  void OnBroadcast(NodeId from, const Broadcast& broadcast);
+  void OnAnswer(NodeId from, BroadcastAnswer answer);
+  void Tick(Duration interval);
+  void BeginToStop() { is_stopping_ = true; }
+  bool IsIdle() const { return pending_.empty(); }
+  void Stop();
+
+ private:
+  struct Pending {
+    std::string payload;
+    Done done;
+    Duration since;
+    std::vector<std::string> answers{};
+  };
+  struct Receiver {
+    uint64_t settled = 0;
+    uint64_t sent = 0;
+    size_t bytes_in_flight = 0;  // of the messages between those two
+    bool is_skipped = false;
+    std::optional<Duration> unreachable_since{};
+    Duration heartbeat_at{};
+  };
+  struct Sender {
+    uint64_t process = 0;
+    uint64_t received = 0;
+    std::map<uint64_t, std::string> answers{};  // to the messages that may come again
+    // Absent after a goodbye, and once the listener knows of the silence.
+    std::optional<Duration> heard_at{};
+  };
+
+  void SendPending(NodeId node, Receiver& receiver);
+  void SendHeartbeat(NodeId node, Receiver& receiver,
+                     Broadcast::Kind kind = Broadcast::Kind::kHeartbeat);
+  void Skip(Receiver& receiver) const;
+  void FinishSettled();
+  void ReportMissed(NodeId from);
+
+  const uint64_t process_;
+  Transmit transmit_;
+  Listener* listener_ = nullptr;
+  uint32_t cluster_version_ = 1;
+  bool is_stopping_ = false;
+  bool has_stopped_ = false;
+  // The sum of the ticks, so that a pause of this node is not held against its peers.
+  Duration now_{};
+  uint64_t last_ = 0;
+  std::map<uint64_t, Pending> pending_;  // by number
+  std::map<NodeId, Receiver> receivers_;
+  std::map<NodeId, Sender> senders_;
+};
+
+}  // namespace flotilla::node
+
+#endif  // FLOTILLA_NODE_PEER_BROADCASTER_H_

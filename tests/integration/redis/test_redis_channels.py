@@ -1,0 +1,168 @@
+"""Publish/subscribe across nodes. The simulator adds lost messages and broken links."""
+
+import pathlib
+import random
+from collections.abc import Callable
+
+import redis
+
+from chaos.clusters.grpc_cluster import GrpcCluster
+from chaos.clusters.processes import wait_until
+from chaos.clusters.redis_server import RedisServer
+from resp import Wire, add_redis_ports, encode, integers
+from shell import Shell
+
+MakeCluster = Callable[..., GrpcCluster]
+
+CALL = "return redis.call(unpack(ARGV))"
+ONE = b":1\r\n"
+
+
+def subscribed(wire: Wire, name: str, command: str = "subscribe") -> Wire:
+    assert wire(command, name).endswith(ONE)
+    return wire
+
+
+def unread(wire: Wire, *commands: list[str]) -> list[bytes]:
+    """Returns all that comes before the reply to a final PING."""
+    wire.socket.sendall(b"".join(encode(*words) for words in (*commands, ["ping", "end"])))
+    replies = []
+    while not (reply := wire.read()).endswith(b"\nend\r\n"):
+        assert reply, "the connection is closed"
+        replies.append(reply)
+    return replies
+
+
+def test_three_nodes_answer_like_one_redis(wires: list[Wire], tmp_path: pathlib.Path) -> None:
+    # Redis has no fixed order for patterns and for lists of channels, so those have one item.
+    lines = """subscribe a; subscribe a b a; unsubscribe a; unsubscribe b a c; psubscribe [ab]*;
+        punsubscribe; punsubscribe x; ssubscribe a; sunsubscribe; publish a 1; publish b 2;
+        publish bc 3; publish c 4; spublish a 5; publish a; subscribe; ping; get a; nothing;
+        client getname; reset; pubsub numsub; pubsub numsub a c; pubsub shardnumsub a; pubsub;
+        pubsub numpat; pubsub channels a*; pubsub channels a b; pubsub shardchannels; hello 3;
+        pubsub x""".split(";")
+    draws = random.Random(1)
+    with RedisServer(tmp_path) as server:
+        pairs = [(ours, Wire(server.port)) for ours in wires]
+        for _ in range(1000):
+            ours, theirs = draws.choice(pairs)
+            words = draws.choice(lines).split()
+            got, wanted = ([reply for reply in unread(wire, words) if not reply.startswith(b"%7")]
+                           for wire in (ours, theirs))
+            assert got == wanted, words
+    for wire in wires:
+        unread(wire, ["reset"])
+
+
+def test_a_pipeline_publishes_in_order_between_its_other_commands(wires: list[Wire]) -> None:
+    subscribed(wires[1], "pipe")
+    commands: list[list[object]] = [["publish", "pipe", n] if n % 1000 else ["incr", f"k{n}"]
+                                    for n in range(3000)]
+    assert wires[0].pipeline(commands) == [ONE] * 3000
+    assert unread(wires[1]) == [encode("message", "pipe", n) for n in range(3000) if n % 1000]
+    assert b"flags=P db=0 sub=1 psub=0" in Wire(wires[1].socket.getpeername()[1])(
+        "client", "list", "type", "pubsub")
+
+
+def test_transactions_and_scripts_publish_only_if_they_commit(wires: list[Wire]) -> None:
+    wire, subscriber = wires[0], subscribed(wires[1], "t")
+    assert wire.transaction(["publish", "t", 1], ["incr", "a"], ["incr", "b"]) == integers(1, 1, 1)
+    assert wire.transaction(["publish", "t", 2], ["eval", CALL, 0, "publish", "t", 3],
+                            ["publish", "t", 4]) == integers(1, 0, 1)
+    wire("eval", "redis.call('publish', 't', 3 + redis.call('incr', 'a'))", 0)
+    wire.pipeline([["watch", "a"], ["incr", "a"]])
+    assert wire.transaction(["publish", "t", "aborted"]) == b"*-1\r\n"
+    assert wire.transaction(["publish", "t", "aborted"], ["nothing"]).startswith(b"-EXECABORT")
+    flood = "for i = 1, 100 do redis.call('publish', 't', ARGV[1]) end"
+    assert b"max-command-size" in wire("eval", flood, 0, "x" * 500_000)
+    assert unread(subscriber) == [encode("message", "t", n) for n in range(1, 6)]
+
+
+def test_a_cluster_client_subscribes_and_publishes(redis_cluster: GrpcCluster) -> None:
+    client = redis.RedisCluster("127.0.0.1", redis_cluster.nodes[0].redis_port)
+    subscriber = client.pubsub()
+    subscriber.subscribe("wide")
+    assert next(subscriber.listen())["type"] == "subscribe"
+    assert client.publish("wide", "text") == 1
+    assert next(subscriber.listen())["data"] == b"text"
+
+
+def test_subscribers_and_subscriptions_take_bounded_memory(wires: list[Wire]) -> None:
+    subscribed(wires[0], "large")
+    port = wires[0].socket.getpeername()[1]
+    wire, fast = Wire(port), subscribed(Wire(port), "large")
+    for _ in range(200):
+        receivers = wire("publish", "large", b"x" * 1_000_000)
+        assert len(fast.read()) > 1_000_000
+        if receivers == ONE:
+            break
+    assert receivers == ONE
+    assert b"-ERR" not in wires[0].input.read()
+
+    assert b"at most 1024 bytes" in wire("subscribe", "fits", "x" * 1025)
+    assert b"256 KiB" in wire("psubscribe", *(f"{n:01000}" for n in range(300)))
+    assert b"request.max-input-size" in wire("subscribe", *range(200_000))
+    assert wire("ping") == b"+PONG\r\n"
+
+
+def test_only_the_crash_of_a_publishing_node_disconnects(make_cluster: MakeCluster) -> None:
+    cluster = make_cluster()
+    ports = add_redis_ports(cluster)
+    publishing, _, idle = cluster.start().nodes
+
+    def connect_publisher() -> Wire:
+        cluster.wait_until_ready()
+        wait_until(lambda: sum(node.connected for node in publishing.status().nodes) == 3,
+                   "the node reaches its peers")
+        return Wire(ports[0])
+
+    subscriber = subscribed(Wire(ports[1]), "c")
+    assert connect_publisher()("publish", "c", 0) == ONE
+    assert publishing.terminate() == 0
+    publishing.start()
+    publisher = connect_publisher()
+    idle.kill()
+    for number in range(1, 500):
+        assert publisher("publish", "c", number) == ONE
+    assert unread(subscriber) == [encode("message", "c", number) for number in range(500)]
+    publishing.kill()
+    assert subscriber.read() == b""
+
+
+def test_channels_have_the_permissions_and_the_rate_of_their_user(
+        make_cluster: MakeCluster, program: pathlib.Path, tmp_path: pathlib.Path) -> None:
+    cluster = make_cluster(1)
+    port, = add_redis_ports(cluster)
+    shell = Shell(program, cluster.start().nodes[0], tmp_path)
+    anonymous = subscribed(Wire(port), "own/a")
+    shell.run("""set -e
+        flotilla role add shop --read own/ --write own/ --read shown
+        flotilla role add writer --write inbox
+        echo secret-word | flotilla user add root --role admin
+        echo secret-word | flotilla user add ada --role shop --role writer""")
+    shell.environment |= {"FLOTILLA_USER": "root", "FLOTILLA_PASSWORD": "secret-word"}
+    shell.run("flotilla auth enable")
+
+    def log_in(user: str) -> Wire:
+        wire = Wire(port)
+        assert wire("auth", user, "secret-word") == b"+OK\r\n"
+        return wire
+
+    ada, root = log_in("ada"), subscribed(log_in("root"), "hidden")
+    for line in """subscribe own/a inbox; psubscribe *; psubscribe own*; psubscribe [ho]wn/;
+            ssubscribe inbox; publish shown 1; spublish shown 1; pubsub numsub hidden""".split(";"):
+        assert ada(*line.split()).startswith(b"-NOPERM"), line
+    assert ada.transaction(["publish", "hidden", 1]).startswith(b"-EXECABORT")
+    assert b"NOPERM" in ada("eval", CALL, 0, "publish", "hidden", 1)
+    listener = subscribed(log_in("ada"), "own/*", "psubscribe")
+    assert ada("publish", "own/a", 1) == ONE
+    assert anonymous.read() == b""
+    assert ada("pubsub", "channels") == encode()
+
+    ada.pipeline([["multi"], ["publish", "own/a", 2]])
+    shell.run("flotilla user revoke ada shop")
+    assert listener.input.read() == encode("pmessage", "own/*", "own/a", 1)
+    assert ada("exec").startswith(b"-NOPERM")
+    shell.run("flotilla user limit ada --requests=1")
+    wait_until(lambda: ada("publish", "inbox", 1).startswith(b"-RATELIMIT"), "messages count")
+    assert unread(root) == []
