@@ -30,6 +30,9 @@ flotilla_proto(access_policy PROTOS flotilla/internal/v1/access_policy.proto
 # Between the command-line tool and the nodes.
 flotilla_proto(backup GRPC PROTOS flotilla/tool/v1/backup.proto)
 
+# For copies from etcd, and for benchmarks beside it.
+flotilla_proto(etcd GRPC PROTOS etcdserverpb/etcd.proto)
+
 # Compiled in, not taken from gRPC's own library, so that reflection can describe it and grpcurl can
 # call it.
 flotilla_proto(health GRPC PROTOS grpc/health/v1/health.proto)

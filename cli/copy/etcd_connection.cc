@@ -6,8 +6,8 @@
 #include "absl/strings/match.h"
 #include "base/net/connect_error.h"
 #include "base/status_macros.h"
-#include "cli/copy/etcd.grpc.pb.h"
 #include "client/shell/grpc_connection.h"
+#include "etcdserverpb/etcd.grpc.pb.h"
 
 namespace flotilla::cli::copy {
 

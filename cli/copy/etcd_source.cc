@@ -12,8 +12,8 @@
 #include "backup/hint.h"
 #include "base/decimal.h"
 #include "base/status_macros.h"
-#include "cli/copy/etcd.pb.h"
 #include "cli/copy/etcd_connection.h"
+#include "etcdserverpb/etcd.pb.h"
 #include "flotilla/types.h"
 
 namespace flotilla::cli::copy {
@@ -188,7 +188,7 @@ class EtcdSource final : public Source {
       size_t bytes = 0;
       for (size_t i = 0; i < keys.size(); ++i) bytes += keys[i].size() + (*items)[i].ByteSize();
       row_bytes_ = 1 + bytes / keys.size();
-      read_keys_ = NextPageSize(read_keys_, read_keys_ * row_bytes_, kEtcdReadKeys);
+      read_keys_ = backup::NextPageSize(read_keys_, read_keys_ * row_bytes_, kEtcdReadKeys);
       return items;
     }
     read_keys_ = 1 + keys.size() / 8;
