@@ -94,7 +94,7 @@ ExitCode DeleteConditionally(Context& context, KvClient& client, const Condition
   return deleted > 0 ? kExitOk : kExitNotFound;
 }
 
-// A shard gives the same result for a hash as for a word, so only a read tells them apart.
+// A shard gives the same result for a collection as for a word, so only a read tells them apart.
 ExitCode ReportFailedIncrement(Context& context, KvClient& client, const std::string& key,
                                const Status& failure) {
   const std::string what = "incr " + Quoted(key);
@@ -103,9 +103,12 @@ ExitCode ReportFailedIncrement(Context& context, KvClient& client, const std::st
   if (!get.ok() || !get->is_hash) return context.ReportWrite(what, failure);
   return ReportWriteError(
       context.environment().err, what,
-      Status({failure.code(), failure.message() + "; the key holds a Redis hash", failure.reason(),
-              failure.outcome()}),
-      "HINCRBY on the Redis port adds to a field; to use the key as a counter, delete it first");
+      Status({failure.code(), failure.message() + "; the key holds a Redis " + TypeNameOf(*get),
+              failure.reason(), failure.outcome()}),
+      std::string(get->value_type == ValueType::kHash
+                      ? "HINCRBY on the Redis port adds to a field; "
+                      : "") +
+          "to use the key as a counter, delete it first");
 }
 
 }  // namespace
@@ -119,8 +122,8 @@ ExitCode RunGet(Context& context, const GetArguments& arguments) {
   if (get->is_hash && !arguments.expiry) {
     return ReportError(
         context.environment().err, "get " + Quoted(key),
-        Status(StatusCode::kInvalidArgument, Quoted(key) + " holds a Redis hash"),
-        "flotilla export --prefix KEY, or HGETALL on the Redis port, shows its fields");
+        Status(StatusCode::kInvalidArgument, Quoted(key) + " holds a Redis " + TypeNameOf(*get)),
+        "flotilla export --prefix KEY, or a client of the Redis port, shows its contents");
   }
   Row row = arguments.expiry ? ExpiryRowOf(*get) : RowOf(*get);
   if (arguments.stale) row.push_back({"lag_ms", int64_t{get->lag.count()}, Field::Use::kDetail});

@@ -19,7 +19,7 @@ struct GetArguments {
   bool expiry = false;    // get only
   bool snapshot = false;  // mget only
 };
-// Exit code 2 for the value of a Redis hash.
+// Exit code 2 for the value of a Redis collection.
 ExitCode RunGet(Context& context, const GetArguments& arguments);
 // Exit code 3 when any key is missing.
 ExitCode RunMultiGet(Context& context, const GetArguments& arguments);

@@ -222,7 +222,10 @@ void PrintAsJson(Context& context, const std::vector<Mutation>& ran, const TxnRe
       shown["key"] = json::parse(ToJson(asked.key));
       shown["value"] = one.not_found || entry.is_hash ? json() : json::parse(ToJson(entry.value));
       if (entry.expire_time_ms != 0) shown["expire_time_ms"] = entry.expire_time_ms;
-      if (entry.is_hash) shown["is_hash"] = true;
+      if (entry.is_hash) {
+        shown["is_hash"] = true;
+        shown["value_type"] = TypeNameOf(entry);
+      }
       if (entry.is_leased) shown["is_leased"] = true;
     }
     results.push_back(std::move(shown));

@@ -41,7 +41,7 @@ constexpr std::pair<std::string_view, std::string_view> kStepsByInvalidPart[] = 
      R"(leave out "else" and --current; flotilla locate KEY... shows each key's slot)"},
     {R"(cannot have "else")", R"(leave out "else" and --current)"},
     {"must share a slot", "flotilla locate KEY... shows the slot of each key"},
-    {"Redis hash", "use the hash commands on the Redis port, or delete the key first"},
+    {"Redis hash", "use the commands for its type on the Redis port, or delete the key first"},
     {"page token", "use the same range and order as the scan that printed the token"},
     {"cluster version", "flotilla cluster upgrade --check shows the nodes' versions"},
     {"is too large", kSeeSizeLimits},

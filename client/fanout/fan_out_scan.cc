@@ -37,7 +37,7 @@ sharding::ScanMerge::ShardPage ToMerge(ShardPage page, const sharding::SlotRange
                            .version = entry.version,
                            .created_version = entry.created_version,
                            .expire_time_ms = entry.expire_time_ms,
-                           .type = entry.is_hash,
+                           .type = static_cast<uint8_t>(entry.value_type),
                            .is_leased = entry.is_leased});
   }
   merged.count = page.count;
@@ -140,7 +140,8 @@ Result FanOutScan::End() {
   page.entries.reserve(merged.rows.size());
   for (sharding::ScanRow& row : merged.rows) {
     page.entries.push_back({std::move(row.key), std::move(row.value), row.version,
-                            row.created_version, row.expire_time_ms, row.type != 0, row.is_leased});
+                            row.created_version, row.expire_time_ms, row.type != 0, row.is_leased,
+                            static_cast<ValueType>(row.type)});
   }
   page.count = merged.count;
   page.lag = lag_;

@@ -22,12 +22,30 @@ type Entry struct {
 	CreatedVersion uint64    // of the put that created the key; a lock's fencing token
 	Expires        time.Time // zero if the key has no TTL
 	IsLeased       bool      // the key is deleted when its lease ends
-	IsHash         bool      // the key holds a Redis hash, and Value is empty
+	IsHash         bool      // the key holds a Redis collection of any type, and Value is empty
+	ValueType      ValueType
 }
+
+// ValueType says what a key holds. Later releases may add types.
+type ValueType int
+
+// All types but TypeString are collections, which only Redis commands read.
+const (
+	TypeString ValueType = iota
+	TypeHash
+	TypeList
+	TypeSet
+	TypeSortedSet
+	TypeStream
+)
 
 func decodeEntry(key string, row *wire.KeyValue) Entry {
 	e := Entry{Key: key, Value: row.GetValue(), Version: row.GetVersion(),
 		CreatedVersion: row.GetCreatedVersion(), IsLeased: row.GetIsLeased(), IsHash: row.GetIsHash()}
+	if e.IsHash {
+		// Older releases have only hashes, and name no type.
+		e.ValueType = max(ValueType(row.GetValueType()), TypeHash)
+	}
 	if ms := row.GetExpireTimeMs(); ms != 0 {
 		e.Expires = time.UnixMilli(int64(ms))
 	}

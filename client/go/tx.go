@@ -178,7 +178,7 @@ func (tx *Tx) view(key string) *Entry {
 		case m.GetSetValue() != nil:
 			next.Value = m.GetSetValue().Value
 		case entry.IsHash:
-			tx.fail(invalid("the key %q holds a Redis hash", key))
+			tx.fail(invalid("the key %q holds a Redis hash or another collection", key))
 		case m.GetAppend() != nil:
 			next.Value = slices.Concat(entry.Value, m.GetAppend().Value)
 		case exists:

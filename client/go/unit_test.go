@@ -147,3 +147,10 @@ func TestStaleReadsPreferAHealthyReplicaOfTheZone(t *testing.T) {
 	near.blame()
 	equal(t, known.choose(7, true, 0) == leader, true)
 }
+
+func TestValueTypes(t *testing.T) {
+	equal(t, decodeEntry("k", &wire.KeyValue{}).ValueType, TypeString)
+	equal(t, decodeEntry("k", &wire.KeyValue{IsHash: true}).ValueType, TypeHash)
+	stream := &wire.KeyValue{IsHash: true, ValueType: wire.ValueType_VALUE_TYPE_STREAM}
+	equal(t, decodeEntry("k", stream).ValueType, TypeStream)
+}

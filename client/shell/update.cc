@@ -58,8 +58,8 @@ StatusOr<UpdateResult> KvClient::Update(const std::string& key, const Change& ch
     std::optional<Entry> current;
     if (read.ok()) current = std::move(static_cast<Entry&>(*read));
     if (current.has_value() && current->is_hash) {
-      return Status(StatusCode::kInvalidArgument, "the key holds a Redis hash",
-                    reason::kInvalidRequest);
+      return Status(StatusCode::kInvalidArgument,
+                    "the key holds a Redis hash or another collection", reason::kInvalidRequest);
     }
     StatusOr<std::string> value = change(current);
     if (!value.ok()) return value.status();

@@ -187,6 +187,9 @@ void DecodeRow(v1::KeyValue& row, Entry& entry) {
   entry.created_version = row.created_version();
   entry.expire_time_ms = row.expire_time_ms();
   entry.is_hash = row.is_hash();
+  // Older releases have only hashes, and name no type.
+  if (entry.is_hash)
+    entry.value_type = static_cast<ValueType>(std::max(row.value_type(), v1::VALUE_TYPE_HASH));
   entry.is_leased = row.is_leased();
 }
 

@@ -1,5 +1,5 @@
 // The arguments and the result of KvClient::RedisAsync, through which programs read and write
-// hashes. It works while the cluster's Redis port is off.
+// collections. It works while the cluster's Redis port is off.
 //
 //   auto result = client.RedisAsync({.commands = {{"hset", "user/7", "name", "Ada"}}}).get();
 #ifndef FLOTILLA_CLIENT_INCLUDE_FLOTILLA_REDIS_H_
@@ -21,11 +21,12 @@ struct WatchedKey {
   uint64_t version = 0;  // 0: the key must be absent
 };
 
-// Up to 256 Redis commands on strings, hashes and expiry. All keys must share a hash slot. The
+// Up to 256 Redis commands on strings, collections and expiry. All keys must share a hash slot. The
 // commands run atomically, and as in Redis, one that replies with an error does not undo the
 // others.
 struct RedisCall {
-  // Each is a command's name, followed by its arguments.
+  // Each is a command's name, followed by its arguments. The call goes to the shard of the first
+  // command's first argument, so put an EXISTS before a command such as ZUNION or XREAD.
   std::vector<std::vector<std::string>> commands{};
   // The commands run only if these keys have these versions.
   std::vector<WatchedKey> watched{};

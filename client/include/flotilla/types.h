@@ -17,6 +17,10 @@
 namespace flotilla {
 inline namespace client_v1 {
 
+// What a key holds. All but a string are collections, which Redis commands read (flotilla/redis.h).
+// Later releases may add types.
+enum class ValueType : uint8_t { kString, kHash, kList, kSet, kSortedSet, kStream };
+
 // A row. Versions start at 1 and grow with every write of the key. A key's version never repeats,
 // even after a delete.
 struct Entry {
@@ -29,10 +33,11 @@ struct Entry {
   // When the key expires, in milliseconds since 1970, by the wall clock of the leader that set the
   // expiry. 0: the key never expires.
   uint64_t expire_time_ms = 0;
-  // The key holds a Redis hash, and `value` is empty.
+  // The key holds a collection of any type, and `value` is empty.
   bool is_hash = false;
   // The key is attached to a lease, and is deleted when that ends.
   bool is_leased = false;
+  ValueType value_type = ValueType::kString;
 };
 
 // A century: the longest time to live below cluster version 3. From that version on, any will do.
@@ -157,7 +162,7 @@ struct Condition {
   static Condition Version(std::string key, Relation relation, uint64_t version) {
     return {Kind::kCompareVersion, std::move(key), version, {}, 0, relation};
   }
-  // Compares in byte order. An absent key or a hash fails every comparison.
+  // Compares in byte order. An absent key or a collection fails every comparison.
   static Condition Value(std::string key, Relation relation, std::string value) {
     return {Kind::kCompareValue, std::move(key), 0, std::move(value), 0, relation};
   }

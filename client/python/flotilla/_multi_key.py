@@ -11,7 +11,7 @@ from ._calls import Core
 from ._codec import Fields
 from ._handles import Handle
 from ._timing import Duration
-from ._values import Condition, Entry, Op, OpResult, TxnResult, entry_of, expect
+from ._values import Condition, Entry, Op, OpResult, TxnResult, decode_entry, entry_of, expect
 
 _PAGE_SIZE_MAX = 1000
 
@@ -99,4 +99,4 @@ class Scan(AsyncIterator[Entry]):
         self._left = self._left - len(page.rows) if page.next_page_token else 0
         if self._snapshot and not self._left:
             self._snapshot._abandon()
-        return [Entry(**vars(row)) for row in page.rows]
+        return [decode_entry(row) for row in page.rows]

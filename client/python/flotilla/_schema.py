@@ -36,7 +36,7 @@ MESSAGES = {
     "google.protobuf.Any": "1:type_url:string 2:value:bytes",
 
     "KeyValue": "1:key:bytes 2:value:bytes 3:version:uint 4:created_version:uint "
-                "5:expire_time_ms:uint 6:is_hash:bool 7:is_leased:bool",
+                "5:expire_time_ms:uint 6:is_hash:bool 7:is_leased:bool 8:value_type:uint",
     "GetRequest": _HEADER + "2:key:bytes 3:consistency:uint",
     "GetResponse": "1:row:KeyValue",
     "BatchGetRequest": _HEADER + "2:keys:bytes* 3:consistency:uint",
@@ -115,5 +115,7 @@ REASONS = dict(enumerate("""
     NOT_READY NOT_A_NUMBER NUMBER_OVERFLOW VALUE_TOO_LARGE SEQUENCE_FORGOTTEN SESSION_WINDOW_FULL
     INTERNAL UNSUPPORTED SESSION_OF_PARENT UNAUTHENTICATED RATE_LIMITED QUOTA_EXCEEDED
     LEASE_NOT_FOUND COMPACTED TXN_CONFLICT SNAPSHOT_LOST""".split()))
+# Older releases have only hashes, and name no type.
+COLLECTION_TYPES = {0: "hash", 1: "hash", 2: "list", 3: "set", 4: "zset", 5: "stream"}
 RELATIONS = {"<": 1, "==": 2, "<=": 3, ">": 4, "!=": 5, ">=": 6}
 READ_CONSISTENCY_STALE = 2

@@ -24,7 +24,7 @@ def _after(op: Op, entry: Entry | None) -> Entry | None:
     if op._name in _REPLACING:
         return Entry(key, value) if op._name == "put" else None
     if entry and entry.is_hash and op._name != "set_value":
-        raise InvalidRequest(f"{key!r} holds a Redis hash")
+        raise InvalidRequest(f"{key!r} holds a Redis {entry.value_type}")
     if op._name == "append" and entry:
         value = entry.value + value
     if op._name == "increment":

@@ -8,7 +8,7 @@ from typing import Any, Literal, NamedTuple, TypeVar
 
 from ._codec import Fields
 from ._errors import InvalidRequest
-from ._schema import RELATIONS
+from ._schema import COLLECTION_TYPES, RELATIONS
 from ._timing import Duration, ttl_ms
 
 # A key or a value. Text is stored as UTF-8.
@@ -72,12 +72,19 @@ class Entry:
     version: int = 0
     created_version: int = 0
     expire_time_ms: int = 0  # since 1970; 0: the key has no TTL
-    is_hash: bool = False  # a Redis hash, whose value is empty
+    is_hash: bool = False  # a Redis collection of any type, whose value is empty
     is_leased: bool = False
+    value_type: str = "string"  # or "hash", "list", "set", "zset" or "stream"
+
+
+def decode_entry(row: Any) -> Entry:
+    name = COLLECTION_TYPES.get(row.value_type, "unknown") if row.is_hash else "string"
+    fields: dict[str, Any] = {**vars(row), "value_type": name}
+    return Entry(**fields)
 
 
 def entry_of(row: Any) -> Entry | None:
-    return None if row is None else Entry(**vars(row))
+    return None if row is None else decode_entry(row)
 
 
 @dataclasses.dataclass(frozen=True)

@@ -16,7 +16,7 @@ from ._codec import Fields
 from ._errors import ClientClosed, Compacted, FlotillaError, Outcome
 from ._handles import Handle
 from ._timing import Duration, now, wait_at_most, wait_seconds
-from ._values import Entry
+from ._values import Entry, decode_entry
 
 T = TypeVar("T")
 
@@ -202,7 +202,7 @@ def _join(parts: list[Any], opened_at: float) -> WatchBatch:
     last = parts[-1]
     # The response may have waited in buffers, so its time counts from the request.
     sent_at = min(now(), opened_at + last.elapsed_ms / 1000)
-    events = [Event(EventType(event.type), Entry(**vars(event.row)))
+    events = [Event(EventType(event.type), decode_entry(event.row))
               for part in parts for event in part.events]
     return WatchBatch(events, last.cursor or None, parts[0].reset, last.synced,
                       None if last.lag_ms is None else sent_at - last.lag_ms / 1000)

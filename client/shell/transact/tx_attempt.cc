@@ -74,7 +74,8 @@ StatusOr<std::optional<Entry>> TxAttempt::WithOwnWrites(const std::string& key,
     if (ReplacesRow(write)) entry.reset();
     if (write.kind == Mutation::Kind::kDelete) continue;
     if (entry.has_value() && entry->is_hash && write.kind != Mutation::Kind::kSetValue) {
-      return Fail(Status(StatusCode::kInvalidArgument, "the key holds a Redis hash",
+      return Fail(Status(StatusCode::kInvalidArgument,
+                         "the key holds a Redis hash or another collection",
                          reason::kInvalidRequest));
     }
     std::string value = write.value;

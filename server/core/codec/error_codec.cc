@@ -79,7 +79,7 @@ Failure FailureOf(kv::ResultCode code) {
               "lists the limits"};
     case kv::ResultCode::kWrongType:
       return {Code::kInvalidArgument, v1::REASON_INVALID_REQUEST, v1::OUTCOME_NOT_APPLIED,
-              "the key holds a Redis hash"};
+              "the key holds a Redis hash or another collection"};
     case kv::ResultCode::kSessionUnknown:
     case kv::ResultCode::kSessionOfOtherShard:
       return {Code::kFailedPrecondition, v1::REASON_SESSION_UNKNOWN, v1::OUTCOME_NOT_APPLIED,

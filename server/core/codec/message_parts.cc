@@ -88,6 +88,7 @@ void EncodeRow(kv::Row row, v1::KeyValue* out) {
   out->set_created_version(row.created_version);
   out->set_expire_time_ms(row.expire_unix_ms);
   out->set_is_hash(row.is_collection());
+  out->set_value_type(static_cast<v1::ValueType>(row.type));
   out->set_is_leased(row.is_leased);
 }
 

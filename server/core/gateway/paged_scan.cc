@@ -34,7 +34,7 @@ ScanRow RowOf(v1::KeyValue& row) {
           .version = row.version(),
           .created_version = row.created_version(),
           .expire_time_ms = row.expire_time_ms(),
-          .type = row.is_hash(),
+          .type = static_cast<uint8_t>(row.value_type()),
           .is_leased = row.is_leased()};
 }
 
@@ -45,6 +45,7 @@ void EncodeRow(ScanRow row, v1::KeyValue* out) {
   out->set_created_version(row.created_version);
   out->set_expire_time_ms(row.expire_time_ms);
   out->set_is_hash(row.type != 0);
+  out->set_value_type(static_cast<v1::ValueType>(row.type));
   out->set_is_leased(row.is_leased);
 }
 

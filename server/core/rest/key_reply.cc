@@ -6,6 +6,7 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "flotilla/v1/kv.pb.h"
+#include "kv/commands/value_type.h"
 #include "nlohmann/json.hpp"
 #include "server/core/rest/json_bytes.h"
 #include "server/core/rest/json_reply.h"
@@ -18,12 +19,19 @@ using Json = nlohmann::ordered_json;
 
 HttpReply Reply(const Json& json) { return JsonReply(OneLine(json)); }
 
+std::string TypeNameOf(const v1::KeyValue& row) {
+  return std::string(kv::RedisName(static_cast<kv::ValueType>(row.value_type())));
+}
+
 Json JsonOf(const v1::KeyValue& row, bool keys_only) {
   Json json = {{"key", JsonOfBytes(row.key())}};
   if (!keys_only) json["value"] = row.is_hash() ? Json() : JsonOfBytes(row.value());
   json["version"] = row.version();
   if (row.expire_time_ms() != 0) json["expire_time_ms"] = row.expire_time_ms();
-  if (row.is_hash()) json["is_hash"] = true;
+  if (row.is_hash()) {
+    json["is_hash"] = true;
+    json["value_type"] = TypeNameOf(row);
+  }
   if (row.is_leased()) json["is_leased"] = true;
   return json;
 }
@@ -48,7 +56,8 @@ HttpReply Written(uint64_t version) { return Reply({{"version", version}}); }
 
 HttpReply RawValue(const v1::KeyValue& row) {
   if (row.is_hash())
-    return ErrorReply(Refusal(false, 409, "WRONG_TYPE", "the key holds a Redis hash"));
+    return ErrorReply(
+        Refusal(false, 409, "WRONG_TYPE", "the key holds a Redis " + TypeNameOf(row)));
   // A browser must save the value, whatever it looks like.
   return {.body = row.value(),
           .content_type = "application/octet-stream",

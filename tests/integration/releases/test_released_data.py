@@ -118,6 +118,10 @@ def write_rows(store: Store, age: str) -> str:
 def answers_of(store: Store, sessions: dict[str, str]) -> dict[str, Any]:
     rows = [json.loads(line) for line in store.administer("scan -o json").splitlines()]
     rows = [row for row in rows if not row["key"].startswith("live/")]
+    for row in rows:
+        # The recordings are older than this field.
+        if row.get("is_hash"):
+            assert row.pop("value_type", "hash") == "hash"
     answers = {"sessions": sessions, "rows": rows,
                "users": store.administer("user list").splitlines(),
                "roles": store.administer("role list").splitlines()}

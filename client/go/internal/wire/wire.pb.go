@@ -245,6 +245,64 @@ func (ReadConsistency) EnumDescriptor() ([]byte, []int) {
 	return file_flotilla_go_client_proto_rawDescGZIP(), []int{2}
 }
 
+type ValueType int32
+
+const (
+	ValueType_VALUE_TYPE_UNSPECIFIED ValueType = 0
+	ValueType_VALUE_TYPE_HASH        ValueType = 1
+	ValueType_VALUE_TYPE_LIST        ValueType = 2
+	ValueType_VALUE_TYPE_SET         ValueType = 3
+	ValueType_VALUE_TYPE_SORTED_SET  ValueType = 4
+	ValueType_VALUE_TYPE_STREAM      ValueType = 5
+)
+
+// Enum value maps for ValueType.
+var (
+	ValueType_name = map[int32]string{
+		0: "VALUE_TYPE_UNSPECIFIED",
+		1: "VALUE_TYPE_HASH",
+		2: "VALUE_TYPE_LIST",
+		3: "VALUE_TYPE_SET",
+		4: "VALUE_TYPE_SORTED_SET",
+		5: "VALUE_TYPE_STREAM",
+	}
+	ValueType_value = map[string]int32{
+		"VALUE_TYPE_UNSPECIFIED": 0,
+		"VALUE_TYPE_HASH":        1,
+		"VALUE_TYPE_LIST":        2,
+		"VALUE_TYPE_SET":         3,
+		"VALUE_TYPE_SORTED_SET":  4,
+		"VALUE_TYPE_STREAM":      5,
+	}
+)
+
+func (x ValueType) Enum() *ValueType {
+	p := new(ValueType)
+	*p = x
+	return p
+}
+
+func (x ValueType) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (ValueType) Descriptor() protoreflect.EnumDescriptor {
+	return file_flotilla_go_client_proto_enumTypes[3].Descriptor()
+}
+
+func (ValueType) Type() protoreflect.EnumType {
+	return &file_flotilla_go_client_proto_enumTypes[3]
+}
+
+func (x ValueType) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use ValueType.Descriptor instead.
+func (ValueType) EnumDescriptor() ([]byte, []int) {
+	return file_flotilla_go_client_proto_rawDescGZIP(), []int{3}
+}
+
 type Comparison_Relation int32
 
 const (
@@ -290,11 +348,11 @@ func (x Comparison_Relation) String() string {
 }
 
 func (Comparison_Relation) Descriptor() protoreflect.EnumDescriptor {
-	return file_flotilla_go_client_proto_enumTypes[3].Descriptor()
+	return file_flotilla_go_client_proto_enumTypes[4].Descriptor()
 }
 
 func (Comparison_Relation) Type() protoreflect.EnumType {
-	return &file_flotilla_go_client_proto_enumTypes[3]
+	return &file_flotilla_go_client_proto_enumTypes[4]
 }
 
 func (x Comparison_Relation) Number() protoreflect.EnumNumber {
@@ -342,11 +400,11 @@ func (x WatchEvent_Type) String() string {
 }
 
 func (WatchEvent_Type) Descriptor() protoreflect.EnumDescriptor {
-	return file_flotilla_go_client_proto_enumTypes[4].Descriptor()
+	return file_flotilla_go_client_proto_enumTypes[5].Descriptor()
 }
 
 func (WatchEvent_Type) Type() protoreflect.EnumType {
-	return &file_flotilla_go_client_proto_enumTypes[4]
+	return &file_flotilla_go_client_proto_enumTypes[5]
 }
 
 func (x WatchEvent_Type) Number() protoreflect.EnumNumber {
@@ -779,6 +837,7 @@ type KeyValue struct {
 	ExpireTimeMs   uint64                 `protobuf:"varint,5,opt,name=expire_time_ms,json=expireTimeMs,proto3" json:"expire_time_ms,omitempty"`
 	IsHash         bool                   `protobuf:"varint,6,opt,name=is_hash,json=isHash,proto3" json:"is_hash,omitempty"`
 	IsLeased       bool                   `protobuf:"varint,7,opt,name=is_leased,json=isLeased,proto3" json:"is_leased,omitempty"`
+	ValueType      ValueType              `protobuf:"varint,8,opt,name=value_type,json=valueType,proto3,enum=flotilla.go_client.ValueType" json:"value_type,omitempty"`
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -860,6 +919,13 @@ func (x *KeyValue) GetIsLeased() bool {
 		return x.IsLeased
 	}
 	return false
+}
+
+func (x *KeyValue) GetValueType() ValueType {
+	if x != nil {
+		return x.ValueType
+	}
+	return ValueType_VALUE_TYPE_UNSPECIFIED
 }
 
 type GetRequest struct {
@@ -6497,7 +6563,7 @@ const file_flotilla_go_client_proto_rawDesc = "" +
 	"\brevision\x18\x02 \x01(\x04R\brevision\x12#\n" +
 	"\rapplied_index\x18\x03 \x01(\x04R\fappliedIndex\x12\x15\n" +
 	"\x06lag_ms\x18\x04 \x01(\x04R\x05lagMs\x123\n" +
-	"\x05slots\x18\x05 \x01(\v2\x1d.flotilla.go_client.SlotRangeR\x05slots\"\xd1\x01\n" +
+	"\x05slots\x18\x05 \x01(\v2\x1d.flotilla.go_client.SlotRangeR\x05slots\"\x8f\x02\n" +
 	"\bKeyValue\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\fR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\fR\x05value\x12\x18\n" +
@@ -6505,7 +6571,9 @@ const file_flotilla_go_client_proto_rawDesc = "" +
 	"\x0fcreated_version\x18\x04 \x01(\x04R\x0ecreatedVersion\x12$\n" +
 	"\x0eexpire_time_ms\x18\x05 \x01(\x04R\fexpireTimeMs\x12\x17\n" +
 	"\ais_hash\x18\x06 \x01(\bR\x06isHash\x12\x1b\n" +
-	"\tis_leased\x18\a \x01(\bR\bisLeased\"\xa0\x01\n" +
+	"\tis_leased\x18\a \x01(\bR\bisLeased\x12<\n" +
+	"\n" +
+	"value_type\x18\b \x01(\x0e2\x1d.flotilla.go_client.ValueTypeR\tvalueType\"\xa0\x01\n" +
 	"\n" +
 	"GetRequest\x129\n" +
 	"\x06header\x18\x01 \x01(\v2!.flotilla.go_client.RequestHeaderR\x06header\x12\x10\n" +
@@ -6964,7 +7032,14 @@ const file_flotilla_go_client_proto_rawDesc = "" +
 	"\x0fReadConsistency\x12 \n" +
 	"\x1cREAD_CONSISTENCY_UNSPECIFIED\x10\x00\x12!\n" +
 	"\x1dREAD_CONSISTENCY_LINEARIZABLE\x10\x01\x12\x1a\n" +
-	"\x16READ_CONSISTENCY_STALE\x10\x02B\tZ\a./;wireb\x06proto3"
+	"\x16READ_CONSISTENCY_STALE\x10\x02*\x97\x01\n" +
+	"\tValueType\x12\x1a\n" +
+	"\x16VALUE_TYPE_UNSPECIFIED\x10\x00\x12\x13\n" +
+	"\x0fVALUE_TYPE_HASH\x10\x01\x12\x13\n" +
+	"\x0fVALUE_TYPE_LIST\x10\x02\x12\x12\n" +
+	"\x0eVALUE_TYPE_SET\x10\x03\x12\x19\n" +
+	"\x15VALUE_TYPE_SORTED_SET\x10\x04\x12\x15\n" +
+	"\x11VALUE_TYPE_STREAM\x10\x05B\tZ\a./;wireb\x06proto3"
 
 var (
 	file_flotilla_go_client_proto_rawDescOnce sync.Once
@@ -6978,235 +7053,237 @@ func file_flotilla_go_client_proto_rawDescGZIP() []byte {
 	return file_flotilla_go_client_proto_rawDescData
 }
 
-var file_flotilla_go_client_proto_enumTypes = make([]protoimpl.EnumInfo, 5)
+var file_flotilla_go_client_proto_enumTypes = make([]protoimpl.EnumInfo, 6)
 var file_flotilla_go_client_proto_msgTypes = make([]protoimpl.MessageInfo, 80)
 var file_flotilla_go_client_proto_goTypes = []any{
 	(Outcome)(0),                         // 0: flotilla.go_client.Outcome
 	(Reason)(0),                          // 1: flotilla.go_client.Reason
 	(ReadConsistency)(0),                 // 2: flotilla.go_client.ReadConsistency
-	(Comparison_Relation)(0),             // 3: flotilla.go_client.Comparison.Relation
-	(WatchEvent_Type)(0),                 // 4: flotilla.go_client.WatchEvent.Type
-	(*Route)(nil),                        // 5: flotilla.go_client.Route
-	(*Error)(nil),                        // 6: flotilla.go_client.Error
-	(*RequestHeader)(nil),                // 7: flotilla.go_client.RequestHeader
-	(*SlotRange)(nil),                    // 8: flotilla.go_client.SlotRange
-	(*ReadState)(nil),                    // 9: flotilla.go_client.ReadState
-	(*KeyValue)(nil),                     // 10: flotilla.go_client.KeyValue
-	(*GetRequest)(nil),                   // 11: flotilla.go_client.GetRequest
-	(*GetResponse)(nil),                  // 12: flotilla.go_client.GetResponse
-	(*BatchGetRequest)(nil),              // 13: flotilla.go_client.BatchGetRequest
-	(*BatchGetResponse)(nil),             // 14: flotilla.go_client.BatchGetResponse
-	(*PutRequest)(nil),                   // 15: flotilla.go_client.PutRequest
-	(*PutResponse)(nil),                  // 16: flotilla.go_client.PutResponse
-	(*DeleteRequest)(nil),                // 17: flotilla.go_client.DeleteRequest
-	(*DeleteResponse)(nil),               // 18: flotilla.go_client.DeleteResponse
-	(*Comparison)(nil),                   // 19: flotilla.go_client.Comparison
-	(*Condition)(nil),                    // 20: flotilla.go_client.Condition
-	(*CompareAndSwapRequest)(nil),        // 21: flotilla.go_client.CompareAndSwapRequest
-	(*CompareAndSwapResponse)(nil),       // 22: flotilla.go_client.CompareAndSwapResponse
-	(*CompareAndDeleteRequest)(nil),      // 23: flotilla.go_client.CompareAndDeleteRequest
-	(*CompareAndDeleteResponse)(nil),     // 24: flotilla.go_client.CompareAndDeleteResponse
-	(*ExpireRequest)(nil),                // 25: flotilla.go_client.ExpireRequest
-	(*ExpireResponse)(nil),               // 26: flotilla.go_client.ExpireResponse
-	(*IncrementRequest)(nil),             // 27: flotilla.go_client.IncrementRequest
-	(*IncrementResponse)(nil),            // 28: flotilla.go_client.IncrementResponse
-	(*AppendRequest)(nil),                // 29: flotilla.go_client.AppendRequest
-	(*AppendResponse)(nil),               // 30: flotilla.go_client.AppendResponse
-	(*DeleteRangeRequest)(nil),           // 31: flotilla.go_client.DeleteRangeRequest
-	(*DeleteRangeResponse)(nil),          // 32: flotilla.go_client.DeleteRangeResponse
-	(*WriteOperation)(nil),               // 33: flotilla.go_client.WriteOperation
-	(*WriteResult)(nil),                  // 34: flotilla.go_client.WriteResult
-	(*BatchRequest)(nil),                 // 35: flotilla.go_client.BatchRequest
-	(*BatchResponse)(nil),                // 36: flotilla.go_client.BatchResponse
-	(*TxnRequest)(nil),                   // 37: flotilla.go_client.TxnRequest
-	(*TxnResponse)(nil),                  // 38: flotilla.go_client.TxnResponse
-	(*ScanRequest)(nil),                  // 39: flotilla.go_client.ScanRequest
-	(*ScanResponse)(nil),                 // 40: flotilla.go_client.ScanResponse
-	(*OpenSessionRequest)(nil),           // 41: flotilla.go_client.OpenSessionRequest
-	(*OpenSessionResponse)(nil),          // 42: flotilla.go_client.OpenSessionResponse
-	(*CloseSessionRequest)(nil),          // 43: flotilla.go_client.CloseSessionRequest
-	(*CloseSessionResponse)(nil),         // 44: flotilla.go_client.CloseSessionResponse
-	(*KeepSessionAliveRequest)(nil),      // 45: flotilla.go_client.KeepSessionAliveRequest
-	(*KeepSessionAliveResponse)(nil),     // 46: flotilla.go_client.KeepSessionAliveResponse
-	(*RedisCommand)(nil),                 // 47: flotilla.go_client.RedisCommand
-	(*RedisReadRequest)(nil),             // 48: flotilla.go_client.RedisReadRequest
-	(*RedisReadResponse)(nil),            // 49: flotilla.go_client.RedisReadResponse
-	(*RedisWriteRequest)(nil),            // 50: flotilla.go_client.RedisWriteRequest
-	(*RedisWriteResponse)(nil),           // 51: flotilla.go_client.RedisWriteResponse
-	(*GrantLeaseRequest)(nil),            // 52: flotilla.go_client.GrantLeaseRequest
-	(*GrantLeaseResponse)(nil),           // 53: flotilla.go_client.GrantLeaseResponse
-	(*RenewLeaseRequest)(nil),            // 54: flotilla.go_client.RenewLeaseRequest
-	(*RenewLeaseResponse)(nil),           // 55: flotilla.go_client.RenewLeaseResponse
-	(*LeasePutRequest)(nil),              // 56: flotilla.go_client.LeasePutRequest
-	(*LeasePutResponse)(nil),             // 57: flotilla.go_client.LeasePutResponse
-	(*RevokeLeaseRequest)(nil),           // 58: flotilla.go_client.RevokeLeaseRequest
-	(*RevokeLeaseResponse)(nil),          // 59: flotilla.go_client.RevokeLeaseResponse
-	(*GetLeaseRequest)(nil),              // 60: flotilla.go_client.GetLeaseRequest
-	(*GetLeaseResponse)(nil),             // 61: flotilla.go_client.GetLeaseResponse
-	(*LockRequest)(nil),                  // 62: flotilla.go_client.LockRequest
-	(*LockResponse)(nil),                 // 63: flotilla.go_client.LockResponse
-	(*PipelineRequest)(nil),              // 64: flotilla.go_client.PipelineRequest
-	(*PipelineOperation)(nil),            // 65: flotilla.go_client.PipelineOperation
-	(*PipelineResponse)(nil),             // 66: flotilla.go_client.PipelineResponse
-	(*PipelineResult)(nil),               // 67: flotilla.go_client.PipelineResult
-	(*WatchRequest)(nil),                 // 68: flotilla.go_client.WatchRequest
-	(*WatchEvent)(nil),                   // 69: flotilla.go_client.WatchEvent
-	(*WatchResponse)(nil),                // 70: flotilla.go_client.WatchResponse
-	(*Node)(nil),                         // 71: flotilla.go_client.Node
-	(*Shard)(nil),                        // 72: flotilla.go_client.Shard
-	(*GetShardMapRequest)(nil),           // 73: flotilla.go_client.GetShardMapRequest
-	(*GetShardMapResponse)(nil),          // 74: flotilla.go_client.GetShardMapResponse
-	(*BatchGetResponse_Item)(nil),        // 75: flotilla.go_client.BatchGetResponse.Item
-	(*Condition_RangeCount)(nil),         // 76: flotilla.go_client.Condition.RangeCount
-	(*WriteOperation_Put)(nil),           // 77: flotilla.go_client.WriteOperation.Put
-	(*WriteOperation_Delete)(nil),        // 78: flotilla.go_client.WriteOperation.Delete
-	(*WriteOperation_Increment)(nil),     // 79: flotilla.go_client.WriteOperation.Increment
-	(*WriteOperation_Append)(nil),        // 80: flotilla.go_client.WriteOperation.Append
-	(*WriteOperation_Get)(nil),           // 81: flotilla.go_client.WriteOperation.Get
-	(*WriteOperation_Expire)(nil),        // 82: flotilla.go_client.WriteOperation.Expire
-	(*WriteOperation_SetValue)(nil),      // 83: flotilla.go_client.WriteOperation.SetValue
-	(*RedisWriteRequest_WatchedKey)(nil), // 84: flotilla.go_client.RedisWriteRequest.WatchedKey
+	(ValueType)(0),                       // 3: flotilla.go_client.ValueType
+	(Comparison_Relation)(0),             // 4: flotilla.go_client.Comparison.Relation
+	(WatchEvent_Type)(0),                 // 5: flotilla.go_client.WatchEvent.Type
+	(*Route)(nil),                        // 6: flotilla.go_client.Route
+	(*Error)(nil),                        // 7: flotilla.go_client.Error
+	(*RequestHeader)(nil),                // 8: flotilla.go_client.RequestHeader
+	(*SlotRange)(nil),                    // 9: flotilla.go_client.SlotRange
+	(*ReadState)(nil),                    // 10: flotilla.go_client.ReadState
+	(*KeyValue)(nil),                     // 11: flotilla.go_client.KeyValue
+	(*GetRequest)(nil),                   // 12: flotilla.go_client.GetRequest
+	(*GetResponse)(nil),                  // 13: flotilla.go_client.GetResponse
+	(*BatchGetRequest)(nil),              // 14: flotilla.go_client.BatchGetRequest
+	(*BatchGetResponse)(nil),             // 15: flotilla.go_client.BatchGetResponse
+	(*PutRequest)(nil),                   // 16: flotilla.go_client.PutRequest
+	(*PutResponse)(nil),                  // 17: flotilla.go_client.PutResponse
+	(*DeleteRequest)(nil),                // 18: flotilla.go_client.DeleteRequest
+	(*DeleteResponse)(nil),               // 19: flotilla.go_client.DeleteResponse
+	(*Comparison)(nil),                   // 20: flotilla.go_client.Comparison
+	(*Condition)(nil),                    // 21: flotilla.go_client.Condition
+	(*CompareAndSwapRequest)(nil),        // 22: flotilla.go_client.CompareAndSwapRequest
+	(*CompareAndSwapResponse)(nil),       // 23: flotilla.go_client.CompareAndSwapResponse
+	(*CompareAndDeleteRequest)(nil),      // 24: flotilla.go_client.CompareAndDeleteRequest
+	(*CompareAndDeleteResponse)(nil),     // 25: flotilla.go_client.CompareAndDeleteResponse
+	(*ExpireRequest)(nil),                // 26: flotilla.go_client.ExpireRequest
+	(*ExpireResponse)(nil),               // 27: flotilla.go_client.ExpireResponse
+	(*IncrementRequest)(nil),             // 28: flotilla.go_client.IncrementRequest
+	(*IncrementResponse)(nil),            // 29: flotilla.go_client.IncrementResponse
+	(*AppendRequest)(nil),                // 30: flotilla.go_client.AppendRequest
+	(*AppendResponse)(nil),               // 31: flotilla.go_client.AppendResponse
+	(*DeleteRangeRequest)(nil),           // 32: flotilla.go_client.DeleteRangeRequest
+	(*DeleteRangeResponse)(nil),          // 33: flotilla.go_client.DeleteRangeResponse
+	(*WriteOperation)(nil),               // 34: flotilla.go_client.WriteOperation
+	(*WriteResult)(nil),                  // 35: flotilla.go_client.WriteResult
+	(*BatchRequest)(nil),                 // 36: flotilla.go_client.BatchRequest
+	(*BatchResponse)(nil),                // 37: flotilla.go_client.BatchResponse
+	(*TxnRequest)(nil),                   // 38: flotilla.go_client.TxnRequest
+	(*TxnResponse)(nil),                  // 39: flotilla.go_client.TxnResponse
+	(*ScanRequest)(nil),                  // 40: flotilla.go_client.ScanRequest
+	(*ScanResponse)(nil),                 // 41: flotilla.go_client.ScanResponse
+	(*OpenSessionRequest)(nil),           // 42: flotilla.go_client.OpenSessionRequest
+	(*OpenSessionResponse)(nil),          // 43: flotilla.go_client.OpenSessionResponse
+	(*CloseSessionRequest)(nil),          // 44: flotilla.go_client.CloseSessionRequest
+	(*CloseSessionResponse)(nil),         // 45: flotilla.go_client.CloseSessionResponse
+	(*KeepSessionAliveRequest)(nil),      // 46: flotilla.go_client.KeepSessionAliveRequest
+	(*KeepSessionAliveResponse)(nil),     // 47: flotilla.go_client.KeepSessionAliveResponse
+	(*RedisCommand)(nil),                 // 48: flotilla.go_client.RedisCommand
+	(*RedisReadRequest)(nil),             // 49: flotilla.go_client.RedisReadRequest
+	(*RedisReadResponse)(nil),            // 50: flotilla.go_client.RedisReadResponse
+	(*RedisWriteRequest)(nil),            // 51: flotilla.go_client.RedisWriteRequest
+	(*RedisWriteResponse)(nil),           // 52: flotilla.go_client.RedisWriteResponse
+	(*GrantLeaseRequest)(nil),            // 53: flotilla.go_client.GrantLeaseRequest
+	(*GrantLeaseResponse)(nil),           // 54: flotilla.go_client.GrantLeaseResponse
+	(*RenewLeaseRequest)(nil),            // 55: flotilla.go_client.RenewLeaseRequest
+	(*RenewLeaseResponse)(nil),           // 56: flotilla.go_client.RenewLeaseResponse
+	(*LeasePutRequest)(nil),              // 57: flotilla.go_client.LeasePutRequest
+	(*LeasePutResponse)(nil),             // 58: flotilla.go_client.LeasePutResponse
+	(*RevokeLeaseRequest)(nil),           // 59: flotilla.go_client.RevokeLeaseRequest
+	(*RevokeLeaseResponse)(nil),          // 60: flotilla.go_client.RevokeLeaseResponse
+	(*GetLeaseRequest)(nil),              // 61: flotilla.go_client.GetLeaseRequest
+	(*GetLeaseResponse)(nil),             // 62: flotilla.go_client.GetLeaseResponse
+	(*LockRequest)(nil),                  // 63: flotilla.go_client.LockRequest
+	(*LockResponse)(nil),                 // 64: flotilla.go_client.LockResponse
+	(*PipelineRequest)(nil),              // 65: flotilla.go_client.PipelineRequest
+	(*PipelineOperation)(nil),            // 66: flotilla.go_client.PipelineOperation
+	(*PipelineResponse)(nil),             // 67: flotilla.go_client.PipelineResponse
+	(*PipelineResult)(nil),               // 68: flotilla.go_client.PipelineResult
+	(*WatchRequest)(nil),                 // 69: flotilla.go_client.WatchRequest
+	(*WatchEvent)(nil),                   // 70: flotilla.go_client.WatchEvent
+	(*WatchResponse)(nil),                // 71: flotilla.go_client.WatchResponse
+	(*Node)(nil),                         // 72: flotilla.go_client.Node
+	(*Shard)(nil),                        // 73: flotilla.go_client.Shard
+	(*GetShardMapRequest)(nil),           // 74: flotilla.go_client.GetShardMapRequest
+	(*GetShardMapResponse)(nil),          // 75: flotilla.go_client.GetShardMapResponse
+	(*BatchGetResponse_Item)(nil),        // 76: flotilla.go_client.BatchGetResponse.Item
+	(*Condition_RangeCount)(nil),         // 77: flotilla.go_client.Condition.RangeCount
+	(*WriteOperation_Put)(nil),           // 78: flotilla.go_client.WriteOperation.Put
+	(*WriteOperation_Delete)(nil),        // 79: flotilla.go_client.WriteOperation.Delete
+	(*WriteOperation_Increment)(nil),     // 80: flotilla.go_client.WriteOperation.Increment
+	(*WriteOperation_Append)(nil),        // 81: flotilla.go_client.WriteOperation.Append
+	(*WriteOperation_Get)(nil),           // 82: flotilla.go_client.WriteOperation.Get
+	(*WriteOperation_Expire)(nil),        // 83: flotilla.go_client.WriteOperation.Expire
+	(*WriteOperation_SetValue)(nil),      // 84: flotilla.go_client.WriteOperation.SetValue
+	(*RedisWriteRequest_WatchedKey)(nil), // 85: flotilla.go_client.RedisWriteRequest.WatchedKey
 }
 var file_flotilla_go_client_proto_depIdxs = []int32{
 	1,   // 0: flotilla.go_client.Error.reason:type_name -> flotilla.go_client.Reason
 	0,   // 1: flotilla.go_client.Error.outcome:type_name -> flotilla.go_client.Outcome
-	5,   // 2: flotilla.go_client.Error.route:type_name -> flotilla.go_client.Route
-	8,   // 3: flotilla.go_client.ReadState.slots:type_name -> flotilla.go_client.SlotRange
-	7,   // 4: flotilla.go_client.GetRequest.header:type_name -> flotilla.go_client.RequestHeader
-	2,   // 5: flotilla.go_client.GetRequest.consistency:type_name -> flotilla.go_client.ReadConsistency
-	10,  // 6: flotilla.go_client.GetResponse.row:type_name -> flotilla.go_client.KeyValue
-	9,   // 7: flotilla.go_client.GetResponse.state:type_name -> flotilla.go_client.ReadState
-	7,   // 8: flotilla.go_client.BatchGetRequest.header:type_name -> flotilla.go_client.RequestHeader
-	2,   // 9: flotilla.go_client.BatchGetRequest.consistency:type_name -> flotilla.go_client.ReadConsistency
-	75,  // 10: flotilla.go_client.BatchGetResponse.items:type_name -> flotilla.go_client.BatchGetResponse.Item
-	9,   // 11: flotilla.go_client.BatchGetResponse.state:type_name -> flotilla.go_client.ReadState
-	7,   // 12: flotilla.go_client.PutRequest.header:type_name -> flotilla.go_client.RequestHeader
-	7,   // 13: flotilla.go_client.DeleteRequest.header:type_name -> flotilla.go_client.RequestHeader
-	3,   // 14: flotilla.go_client.Comparison.relation:type_name -> flotilla.go_client.Comparison.Relation
-	19,  // 15: flotilla.go_client.Condition.compare:type_name -> flotilla.go_client.Comparison
-	76,  // 16: flotilla.go_client.Condition.range_count:type_name -> flotilla.go_client.Condition.RangeCount
-	7,   // 17: flotilla.go_client.CompareAndSwapRequest.header:type_name -> flotilla.go_client.RequestHeader
-	20,  // 18: flotilla.go_client.CompareAndSwapRequest.condition:type_name -> flotilla.go_client.Condition
-	7,   // 19: flotilla.go_client.CompareAndDeleteRequest.header:type_name -> flotilla.go_client.RequestHeader
-	20,  // 20: flotilla.go_client.CompareAndDeleteRequest.condition:type_name -> flotilla.go_client.Condition
-	7,   // 21: flotilla.go_client.ExpireRequest.header:type_name -> flotilla.go_client.RequestHeader
-	7,   // 22: flotilla.go_client.IncrementRequest.header:type_name -> flotilla.go_client.RequestHeader
-	7,   // 23: flotilla.go_client.AppendRequest.header:type_name -> flotilla.go_client.RequestHeader
-	7,   // 24: flotilla.go_client.DeleteRangeRequest.header:type_name -> flotilla.go_client.RequestHeader
-	8,   // 25: flotilla.go_client.DeleteRangeResponse.slots:type_name -> flotilla.go_client.SlotRange
-	77,  // 26: flotilla.go_client.WriteOperation.put:type_name -> flotilla.go_client.WriteOperation.Put
-	78,  // 27: flotilla.go_client.WriteOperation.delete:type_name -> flotilla.go_client.WriteOperation.Delete
-	79,  // 28: flotilla.go_client.WriteOperation.increment:type_name -> flotilla.go_client.WriteOperation.Increment
-	80,  // 29: flotilla.go_client.WriteOperation.append:type_name -> flotilla.go_client.WriteOperation.Append
-	81,  // 30: flotilla.go_client.WriteOperation.get:type_name -> flotilla.go_client.WriteOperation.Get
-	82,  // 31: flotilla.go_client.WriteOperation.expire:type_name -> flotilla.go_client.WriteOperation.Expire
-	83,  // 32: flotilla.go_client.WriteOperation.set_value:type_name -> flotilla.go_client.WriteOperation.SetValue
-	10,  // 33: flotilla.go_client.WriteResult.row:type_name -> flotilla.go_client.KeyValue
-	7,   // 34: flotilla.go_client.BatchRequest.header:type_name -> flotilla.go_client.RequestHeader
-	33,  // 35: flotilla.go_client.BatchRequest.operations:type_name -> flotilla.go_client.WriteOperation
-	34,  // 36: flotilla.go_client.BatchResponse.results:type_name -> flotilla.go_client.WriteResult
-	7,   // 37: flotilla.go_client.TxnRequest.header:type_name -> flotilla.go_client.RequestHeader
-	20,  // 38: flotilla.go_client.TxnRequest.conditions:type_name -> flotilla.go_client.Condition
-	33,  // 39: flotilla.go_client.TxnRequest.then:type_name -> flotilla.go_client.WriteOperation
-	33,  // 40: flotilla.go_client.TxnRequest.otherwise:type_name -> flotilla.go_client.WriteOperation
-	34,  // 41: flotilla.go_client.TxnResponse.results:type_name -> flotilla.go_client.WriteResult
-	7,   // 42: flotilla.go_client.ScanRequest.header:type_name -> flotilla.go_client.RequestHeader
-	2,   // 43: flotilla.go_client.ScanRequest.consistency:type_name -> flotilla.go_client.ReadConsistency
-	8,   // 44: flotilla.go_client.ScanRequest.slots:type_name -> flotilla.go_client.SlotRange
-	8,   // 45: flotilla.go_client.ScanRequest.merge_slots:type_name -> flotilla.go_client.SlotRange
-	10,  // 46: flotilla.go_client.ScanResponse.rows:type_name -> flotilla.go_client.KeyValue
-	9,   // 47: flotilla.go_client.ScanResponse.state:type_name -> flotilla.go_client.ReadState
-	8,   // 48: flotilla.go_client.ScanResponse.merged_slots:type_name -> flotilla.go_client.SlotRange
-	7,   // 49: flotilla.go_client.OpenSessionRequest.header:type_name -> flotilla.go_client.RequestHeader
-	7,   // 50: flotilla.go_client.CloseSessionRequest.header:type_name -> flotilla.go_client.RequestHeader
-	7,   // 51: flotilla.go_client.KeepSessionAliveRequest.header:type_name -> flotilla.go_client.RequestHeader
-	7,   // 52: flotilla.go_client.RedisReadRequest.header:type_name -> flotilla.go_client.RequestHeader
-	47,  // 53: flotilla.go_client.RedisReadRequest.commands:type_name -> flotilla.go_client.RedisCommand
-	2,   // 54: flotilla.go_client.RedisReadRequest.consistency:type_name -> flotilla.go_client.ReadConsistency
-	9,   // 55: flotilla.go_client.RedisReadResponse.state:type_name -> flotilla.go_client.ReadState
-	7,   // 56: flotilla.go_client.RedisWriteRequest.header:type_name -> flotilla.go_client.RequestHeader
-	47,  // 57: flotilla.go_client.RedisWriteRequest.commands:type_name -> flotilla.go_client.RedisCommand
-	84,  // 58: flotilla.go_client.RedisWriteRequest.watched:type_name -> flotilla.go_client.RedisWriteRequest.WatchedKey
-	7,   // 59: flotilla.go_client.GrantLeaseRequest.header:type_name -> flotilla.go_client.RequestHeader
-	7,   // 60: flotilla.go_client.RenewLeaseRequest.header:type_name -> flotilla.go_client.RequestHeader
-	20,  // 61: flotilla.go_client.RenewLeaseRequest.condition:type_name -> flotilla.go_client.Condition
-	7,   // 62: flotilla.go_client.LeasePutRequest.header:type_name -> flotilla.go_client.RequestHeader
-	20,  // 63: flotilla.go_client.LeasePutRequest.condition:type_name -> flotilla.go_client.Condition
-	7,   // 64: flotilla.go_client.RevokeLeaseRequest.header:type_name -> flotilla.go_client.RequestHeader
-	7,   // 65: flotilla.go_client.GetLeaseRequest.header:type_name -> flotilla.go_client.RequestHeader
-	2,   // 66: flotilla.go_client.GetLeaseRequest.consistency:type_name -> flotilla.go_client.ReadConsistency
-	7,   // 67: flotilla.go_client.LockRequest.header:type_name -> flotilla.go_client.RequestHeader
-	10,  // 68: flotilla.go_client.LockResponse.holder:type_name -> flotilla.go_client.KeyValue
-	7,   // 69: flotilla.go_client.PipelineRequest.header:type_name -> flotilla.go_client.RequestHeader
-	65,  // 70: flotilla.go_client.PipelineRequest.operations:type_name -> flotilla.go_client.PipelineOperation
-	11,  // 71: flotilla.go_client.PipelineOperation.get:type_name -> flotilla.go_client.GetRequest
-	13,  // 72: flotilla.go_client.PipelineOperation.batch_get:type_name -> flotilla.go_client.BatchGetRequest
-	15,  // 73: flotilla.go_client.PipelineOperation.put:type_name -> flotilla.go_client.PutRequest
-	17,  // 74: flotilla.go_client.PipelineOperation.delete:type_name -> flotilla.go_client.DeleteRequest
-	21,  // 75: flotilla.go_client.PipelineOperation.compare_and_swap:type_name -> flotilla.go_client.CompareAndSwapRequest
-	27,  // 76: flotilla.go_client.PipelineOperation.increment:type_name -> flotilla.go_client.IncrementRequest
-	29,  // 77: flotilla.go_client.PipelineOperation.append:type_name -> flotilla.go_client.AppendRequest
-	31,  // 78: flotilla.go_client.PipelineOperation.delete_range:type_name -> flotilla.go_client.DeleteRangeRequest
-	35,  // 79: flotilla.go_client.PipelineOperation.batch:type_name -> flotilla.go_client.BatchRequest
-	37,  // 80: flotilla.go_client.PipelineOperation.txn:type_name -> flotilla.go_client.TxnRequest
-	39,  // 81: flotilla.go_client.PipelineOperation.scan:type_name -> flotilla.go_client.ScanRequest
-	41,  // 82: flotilla.go_client.PipelineOperation.open_session:type_name -> flotilla.go_client.OpenSessionRequest
-	43,  // 83: flotilla.go_client.PipelineOperation.close_session:type_name -> flotilla.go_client.CloseSessionRequest
-	45,  // 84: flotilla.go_client.PipelineOperation.keep_session_alive:type_name -> flotilla.go_client.KeepSessionAliveRequest
-	23,  // 85: flotilla.go_client.PipelineOperation.compare_and_delete:type_name -> flotilla.go_client.CompareAndDeleteRequest
-	25,  // 86: flotilla.go_client.PipelineOperation.expire:type_name -> flotilla.go_client.ExpireRequest
-	52,  // 87: flotilla.go_client.PipelineOperation.grant_lease:type_name -> flotilla.go_client.GrantLeaseRequest
-	54,  // 88: flotilla.go_client.PipelineOperation.renew_lease:type_name -> flotilla.go_client.RenewLeaseRequest
-	56,  // 89: flotilla.go_client.PipelineOperation.lease_put:type_name -> flotilla.go_client.LeasePutRequest
-	58,  // 90: flotilla.go_client.PipelineOperation.revoke_lease:type_name -> flotilla.go_client.RevokeLeaseRequest
-	60,  // 91: flotilla.go_client.PipelineOperation.get_lease:type_name -> flotilla.go_client.GetLeaseRequest
-	62,  // 92: flotilla.go_client.PipelineOperation.lock:type_name -> flotilla.go_client.LockRequest
-	39,  // 93: flotilla.go_client.PipelineOperation.snapshot_scan:type_name -> flotilla.go_client.ScanRequest
-	13,  // 94: flotilla.go_client.PipelineOperation.snapshot_get:type_name -> flotilla.go_client.BatchGetRequest
-	39,  // 95: flotilla.go_client.PipelineOperation.close_snapshot:type_name -> flotilla.go_client.ScanRequest
-	48,  // 96: flotilla.go_client.PipelineOperation.redis_read:type_name -> flotilla.go_client.RedisReadRequest
-	50,  // 97: flotilla.go_client.PipelineOperation.redis_write:type_name -> flotilla.go_client.RedisWriteRequest
-	67,  // 98: flotilla.go_client.PipelineResponse.results:type_name -> flotilla.go_client.PipelineResult
-	6,   // 99: flotilla.go_client.PipelineResult.error:type_name -> flotilla.go_client.Error
-	12,  // 100: flotilla.go_client.PipelineResult.get:type_name -> flotilla.go_client.GetResponse
-	14,  // 101: flotilla.go_client.PipelineResult.batch_get:type_name -> flotilla.go_client.BatchGetResponse
-	16,  // 102: flotilla.go_client.PipelineResult.put:type_name -> flotilla.go_client.PutResponse
-	18,  // 103: flotilla.go_client.PipelineResult.delete:type_name -> flotilla.go_client.DeleteResponse
-	22,  // 104: flotilla.go_client.PipelineResult.compare_and_swap:type_name -> flotilla.go_client.CompareAndSwapResponse
-	28,  // 105: flotilla.go_client.PipelineResult.increment:type_name -> flotilla.go_client.IncrementResponse
-	30,  // 106: flotilla.go_client.PipelineResult.append:type_name -> flotilla.go_client.AppendResponse
-	32,  // 107: flotilla.go_client.PipelineResult.delete_range:type_name -> flotilla.go_client.DeleteRangeResponse
-	36,  // 108: flotilla.go_client.PipelineResult.batch:type_name -> flotilla.go_client.BatchResponse
-	38,  // 109: flotilla.go_client.PipelineResult.txn:type_name -> flotilla.go_client.TxnResponse
-	40,  // 110: flotilla.go_client.PipelineResult.scan:type_name -> flotilla.go_client.ScanResponse
-	42,  // 111: flotilla.go_client.PipelineResult.open_session:type_name -> flotilla.go_client.OpenSessionResponse
-	44,  // 112: flotilla.go_client.PipelineResult.close_session:type_name -> flotilla.go_client.CloseSessionResponse
-	46,  // 113: flotilla.go_client.PipelineResult.keep_session_alive:type_name -> flotilla.go_client.KeepSessionAliveResponse
-	24,  // 114: flotilla.go_client.PipelineResult.compare_and_delete:type_name -> flotilla.go_client.CompareAndDeleteResponse
-	26,  // 115: flotilla.go_client.PipelineResult.expire:type_name -> flotilla.go_client.ExpireResponse
-	53,  // 116: flotilla.go_client.PipelineResult.grant_lease:type_name -> flotilla.go_client.GrantLeaseResponse
-	55,  // 117: flotilla.go_client.PipelineResult.renew_lease:type_name -> flotilla.go_client.RenewLeaseResponse
-	57,  // 118: flotilla.go_client.PipelineResult.lease_put:type_name -> flotilla.go_client.LeasePutResponse
-	59,  // 119: flotilla.go_client.PipelineResult.revoke_lease:type_name -> flotilla.go_client.RevokeLeaseResponse
-	61,  // 120: flotilla.go_client.PipelineResult.get_lease:type_name -> flotilla.go_client.GetLeaseResponse
-	63,  // 121: flotilla.go_client.PipelineResult.lock:type_name -> flotilla.go_client.LockResponse
-	40,  // 122: flotilla.go_client.PipelineResult.snapshot_scan:type_name -> flotilla.go_client.ScanResponse
-	14,  // 123: flotilla.go_client.PipelineResult.snapshot_get:type_name -> flotilla.go_client.BatchGetResponse
-	40,  // 124: flotilla.go_client.PipelineResult.close_snapshot:type_name -> flotilla.go_client.ScanResponse
-	49,  // 125: flotilla.go_client.PipelineResult.redis_read:type_name -> flotilla.go_client.RedisReadResponse
-	51,  // 126: flotilla.go_client.PipelineResult.redis_write:type_name -> flotilla.go_client.RedisWriteResponse
-	4,   // 127: flotilla.go_client.WatchEvent.type:type_name -> flotilla.go_client.WatchEvent.Type
-	10,  // 128: flotilla.go_client.WatchEvent.row:type_name -> flotilla.go_client.KeyValue
-	69,  // 129: flotilla.go_client.WatchResponse.events:type_name -> flotilla.go_client.WatchEvent
-	5,   // 130: flotilla.go_client.Shard.route:type_name -> flotilla.go_client.Route
-	72,  // 131: flotilla.go_client.GetShardMapResponse.shards:type_name -> flotilla.go_client.Shard
-	71,  // 132: flotilla.go_client.GetShardMapResponse.nodes:type_name -> flotilla.go_client.Node
-	10,  // 133: flotilla.go_client.BatchGetResponse.Item.row:type_name -> flotilla.go_client.KeyValue
-	134, // [134:134] is the sub-list for method output_type
-	134, // [134:134] is the sub-list for method input_type
-	134, // [134:134] is the sub-list for extension type_name
-	134, // [134:134] is the sub-list for extension extendee
-	0,   // [0:134] is the sub-list for field type_name
+	6,   // 2: flotilla.go_client.Error.route:type_name -> flotilla.go_client.Route
+	9,   // 3: flotilla.go_client.ReadState.slots:type_name -> flotilla.go_client.SlotRange
+	3,   // 4: flotilla.go_client.KeyValue.value_type:type_name -> flotilla.go_client.ValueType
+	8,   // 5: flotilla.go_client.GetRequest.header:type_name -> flotilla.go_client.RequestHeader
+	2,   // 6: flotilla.go_client.GetRequest.consistency:type_name -> flotilla.go_client.ReadConsistency
+	11,  // 7: flotilla.go_client.GetResponse.row:type_name -> flotilla.go_client.KeyValue
+	10,  // 8: flotilla.go_client.GetResponse.state:type_name -> flotilla.go_client.ReadState
+	8,   // 9: flotilla.go_client.BatchGetRequest.header:type_name -> flotilla.go_client.RequestHeader
+	2,   // 10: flotilla.go_client.BatchGetRequest.consistency:type_name -> flotilla.go_client.ReadConsistency
+	76,  // 11: flotilla.go_client.BatchGetResponse.items:type_name -> flotilla.go_client.BatchGetResponse.Item
+	10,  // 12: flotilla.go_client.BatchGetResponse.state:type_name -> flotilla.go_client.ReadState
+	8,   // 13: flotilla.go_client.PutRequest.header:type_name -> flotilla.go_client.RequestHeader
+	8,   // 14: flotilla.go_client.DeleteRequest.header:type_name -> flotilla.go_client.RequestHeader
+	4,   // 15: flotilla.go_client.Comparison.relation:type_name -> flotilla.go_client.Comparison.Relation
+	20,  // 16: flotilla.go_client.Condition.compare:type_name -> flotilla.go_client.Comparison
+	77,  // 17: flotilla.go_client.Condition.range_count:type_name -> flotilla.go_client.Condition.RangeCount
+	8,   // 18: flotilla.go_client.CompareAndSwapRequest.header:type_name -> flotilla.go_client.RequestHeader
+	21,  // 19: flotilla.go_client.CompareAndSwapRequest.condition:type_name -> flotilla.go_client.Condition
+	8,   // 20: flotilla.go_client.CompareAndDeleteRequest.header:type_name -> flotilla.go_client.RequestHeader
+	21,  // 21: flotilla.go_client.CompareAndDeleteRequest.condition:type_name -> flotilla.go_client.Condition
+	8,   // 22: flotilla.go_client.ExpireRequest.header:type_name -> flotilla.go_client.RequestHeader
+	8,   // 23: flotilla.go_client.IncrementRequest.header:type_name -> flotilla.go_client.RequestHeader
+	8,   // 24: flotilla.go_client.AppendRequest.header:type_name -> flotilla.go_client.RequestHeader
+	8,   // 25: flotilla.go_client.DeleteRangeRequest.header:type_name -> flotilla.go_client.RequestHeader
+	9,   // 26: flotilla.go_client.DeleteRangeResponse.slots:type_name -> flotilla.go_client.SlotRange
+	78,  // 27: flotilla.go_client.WriteOperation.put:type_name -> flotilla.go_client.WriteOperation.Put
+	79,  // 28: flotilla.go_client.WriteOperation.delete:type_name -> flotilla.go_client.WriteOperation.Delete
+	80,  // 29: flotilla.go_client.WriteOperation.increment:type_name -> flotilla.go_client.WriteOperation.Increment
+	81,  // 30: flotilla.go_client.WriteOperation.append:type_name -> flotilla.go_client.WriteOperation.Append
+	82,  // 31: flotilla.go_client.WriteOperation.get:type_name -> flotilla.go_client.WriteOperation.Get
+	83,  // 32: flotilla.go_client.WriteOperation.expire:type_name -> flotilla.go_client.WriteOperation.Expire
+	84,  // 33: flotilla.go_client.WriteOperation.set_value:type_name -> flotilla.go_client.WriteOperation.SetValue
+	11,  // 34: flotilla.go_client.WriteResult.row:type_name -> flotilla.go_client.KeyValue
+	8,   // 35: flotilla.go_client.BatchRequest.header:type_name -> flotilla.go_client.RequestHeader
+	34,  // 36: flotilla.go_client.BatchRequest.operations:type_name -> flotilla.go_client.WriteOperation
+	35,  // 37: flotilla.go_client.BatchResponse.results:type_name -> flotilla.go_client.WriteResult
+	8,   // 38: flotilla.go_client.TxnRequest.header:type_name -> flotilla.go_client.RequestHeader
+	21,  // 39: flotilla.go_client.TxnRequest.conditions:type_name -> flotilla.go_client.Condition
+	34,  // 40: flotilla.go_client.TxnRequest.then:type_name -> flotilla.go_client.WriteOperation
+	34,  // 41: flotilla.go_client.TxnRequest.otherwise:type_name -> flotilla.go_client.WriteOperation
+	35,  // 42: flotilla.go_client.TxnResponse.results:type_name -> flotilla.go_client.WriteResult
+	8,   // 43: flotilla.go_client.ScanRequest.header:type_name -> flotilla.go_client.RequestHeader
+	2,   // 44: flotilla.go_client.ScanRequest.consistency:type_name -> flotilla.go_client.ReadConsistency
+	9,   // 45: flotilla.go_client.ScanRequest.slots:type_name -> flotilla.go_client.SlotRange
+	9,   // 46: flotilla.go_client.ScanRequest.merge_slots:type_name -> flotilla.go_client.SlotRange
+	11,  // 47: flotilla.go_client.ScanResponse.rows:type_name -> flotilla.go_client.KeyValue
+	10,  // 48: flotilla.go_client.ScanResponse.state:type_name -> flotilla.go_client.ReadState
+	9,   // 49: flotilla.go_client.ScanResponse.merged_slots:type_name -> flotilla.go_client.SlotRange
+	8,   // 50: flotilla.go_client.OpenSessionRequest.header:type_name -> flotilla.go_client.RequestHeader
+	8,   // 51: flotilla.go_client.CloseSessionRequest.header:type_name -> flotilla.go_client.RequestHeader
+	8,   // 52: flotilla.go_client.KeepSessionAliveRequest.header:type_name -> flotilla.go_client.RequestHeader
+	8,   // 53: flotilla.go_client.RedisReadRequest.header:type_name -> flotilla.go_client.RequestHeader
+	48,  // 54: flotilla.go_client.RedisReadRequest.commands:type_name -> flotilla.go_client.RedisCommand
+	2,   // 55: flotilla.go_client.RedisReadRequest.consistency:type_name -> flotilla.go_client.ReadConsistency
+	10,  // 56: flotilla.go_client.RedisReadResponse.state:type_name -> flotilla.go_client.ReadState
+	8,   // 57: flotilla.go_client.RedisWriteRequest.header:type_name -> flotilla.go_client.RequestHeader
+	48,  // 58: flotilla.go_client.RedisWriteRequest.commands:type_name -> flotilla.go_client.RedisCommand
+	85,  // 59: flotilla.go_client.RedisWriteRequest.watched:type_name -> flotilla.go_client.RedisWriteRequest.WatchedKey
+	8,   // 60: flotilla.go_client.GrantLeaseRequest.header:type_name -> flotilla.go_client.RequestHeader
+	8,   // 61: flotilla.go_client.RenewLeaseRequest.header:type_name -> flotilla.go_client.RequestHeader
+	21,  // 62: flotilla.go_client.RenewLeaseRequest.condition:type_name -> flotilla.go_client.Condition
+	8,   // 63: flotilla.go_client.LeasePutRequest.header:type_name -> flotilla.go_client.RequestHeader
+	21,  // 64: flotilla.go_client.LeasePutRequest.condition:type_name -> flotilla.go_client.Condition
+	8,   // 65: flotilla.go_client.RevokeLeaseRequest.header:type_name -> flotilla.go_client.RequestHeader
+	8,   // 66: flotilla.go_client.GetLeaseRequest.header:type_name -> flotilla.go_client.RequestHeader
+	2,   // 67: flotilla.go_client.GetLeaseRequest.consistency:type_name -> flotilla.go_client.ReadConsistency
+	8,   // 68: flotilla.go_client.LockRequest.header:type_name -> flotilla.go_client.RequestHeader
+	11,  // 69: flotilla.go_client.LockResponse.holder:type_name -> flotilla.go_client.KeyValue
+	8,   // 70: flotilla.go_client.PipelineRequest.header:type_name -> flotilla.go_client.RequestHeader
+	66,  // 71: flotilla.go_client.PipelineRequest.operations:type_name -> flotilla.go_client.PipelineOperation
+	12,  // 72: flotilla.go_client.PipelineOperation.get:type_name -> flotilla.go_client.GetRequest
+	14,  // 73: flotilla.go_client.PipelineOperation.batch_get:type_name -> flotilla.go_client.BatchGetRequest
+	16,  // 74: flotilla.go_client.PipelineOperation.put:type_name -> flotilla.go_client.PutRequest
+	18,  // 75: flotilla.go_client.PipelineOperation.delete:type_name -> flotilla.go_client.DeleteRequest
+	22,  // 76: flotilla.go_client.PipelineOperation.compare_and_swap:type_name -> flotilla.go_client.CompareAndSwapRequest
+	28,  // 77: flotilla.go_client.PipelineOperation.increment:type_name -> flotilla.go_client.IncrementRequest
+	30,  // 78: flotilla.go_client.PipelineOperation.append:type_name -> flotilla.go_client.AppendRequest
+	32,  // 79: flotilla.go_client.PipelineOperation.delete_range:type_name -> flotilla.go_client.DeleteRangeRequest
+	36,  // 80: flotilla.go_client.PipelineOperation.batch:type_name -> flotilla.go_client.BatchRequest
+	38,  // 81: flotilla.go_client.PipelineOperation.txn:type_name -> flotilla.go_client.TxnRequest
+	40,  // 82: flotilla.go_client.PipelineOperation.scan:type_name -> flotilla.go_client.ScanRequest
+	42,  // 83: flotilla.go_client.PipelineOperation.open_session:type_name -> flotilla.go_client.OpenSessionRequest
+	44,  // 84: flotilla.go_client.PipelineOperation.close_session:type_name -> flotilla.go_client.CloseSessionRequest
+	46,  // 85: flotilla.go_client.PipelineOperation.keep_session_alive:type_name -> flotilla.go_client.KeepSessionAliveRequest
+	24,  // 86: flotilla.go_client.PipelineOperation.compare_and_delete:type_name -> flotilla.go_client.CompareAndDeleteRequest
+	26,  // 87: flotilla.go_client.PipelineOperation.expire:type_name -> flotilla.go_client.ExpireRequest
+	53,  // 88: flotilla.go_client.PipelineOperation.grant_lease:type_name -> flotilla.go_client.GrantLeaseRequest
+	55,  // 89: flotilla.go_client.PipelineOperation.renew_lease:type_name -> flotilla.go_client.RenewLeaseRequest
+	57,  // 90: flotilla.go_client.PipelineOperation.lease_put:type_name -> flotilla.go_client.LeasePutRequest
+	59,  // 91: flotilla.go_client.PipelineOperation.revoke_lease:type_name -> flotilla.go_client.RevokeLeaseRequest
+	61,  // 92: flotilla.go_client.PipelineOperation.get_lease:type_name -> flotilla.go_client.GetLeaseRequest
+	63,  // 93: flotilla.go_client.PipelineOperation.lock:type_name -> flotilla.go_client.LockRequest
+	40,  // 94: flotilla.go_client.PipelineOperation.snapshot_scan:type_name -> flotilla.go_client.ScanRequest
+	14,  // 95: flotilla.go_client.PipelineOperation.snapshot_get:type_name -> flotilla.go_client.BatchGetRequest
+	40,  // 96: flotilla.go_client.PipelineOperation.close_snapshot:type_name -> flotilla.go_client.ScanRequest
+	49,  // 97: flotilla.go_client.PipelineOperation.redis_read:type_name -> flotilla.go_client.RedisReadRequest
+	51,  // 98: flotilla.go_client.PipelineOperation.redis_write:type_name -> flotilla.go_client.RedisWriteRequest
+	68,  // 99: flotilla.go_client.PipelineResponse.results:type_name -> flotilla.go_client.PipelineResult
+	7,   // 100: flotilla.go_client.PipelineResult.error:type_name -> flotilla.go_client.Error
+	13,  // 101: flotilla.go_client.PipelineResult.get:type_name -> flotilla.go_client.GetResponse
+	15,  // 102: flotilla.go_client.PipelineResult.batch_get:type_name -> flotilla.go_client.BatchGetResponse
+	17,  // 103: flotilla.go_client.PipelineResult.put:type_name -> flotilla.go_client.PutResponse
+	19,  // 104: flotilla.go_client.PipelineResult.delete:type_name -> flotilla.go_client.DeleteResponse
+	23,  // 105: flotilla.go_client.PipelineResult.compare_and_swap:type_name -> flotilla.go_client.CompareAndSwapResponse
+	29,  // 106: flotilla.go_client.PipelineResult.increment:type_name -> flotilla.go_client.IncrementResponse
+	31,  // 107: flotilla.go_client.PipelineResult.append:type_name -> flotilla.go_client.AppendResponse
+	33,  // 108: flotilla.go_client.PipelineResult.delete_range:type_name -> flotilla.go_client.DeleteRangeResponse
+	37,  // 109: flotilla.go_client.PipelineResult.batch:type_name -> flotilla.go_client.BatchResponse
+	39,  // 110: flotilla.go_client.PipelineResult.txn:type_name -> flotilla.go_client.TxnResponse
+	41,  // 111: flotilla.go_client.PipelineResult.scan:type_name -> flotilla.go_client.ScanResponse
+	43,  // 112: flotilla.go_client.PipelineResult.open_session:type_name -> flotilla.go_client.OpenSessionResponse
+	45,  // 113: flotilla.go_client.PipelineResult.close_session:type_name -> flotilla.go_client.CloseSessionResponse
+	47,  // 114: flotilla.go_client.PipelineResult.keep_session_alive:type_name -> flotilla.go_client.KeepSessionAliveResponse
+	25,  // 115: flotilla.go_client.PipelineResult.compare_and_delete:type_name -> flotilla.go_client.CompareAndDeleteResponse
+	27,  // 116: flotilla.go_client.PipelineResult.expire:type_name -> flotilla.go_client.ExpireResponse
+	54,  // 117: flotilla.go_client.PipelineResult.grant_lease:type_name -> flotilla.go_client.GrantLeaseResponse
+	56,  // 118: flotilla.go_client.PipelineResult.renew_lease:type_name -> flotilla.go_client.RenewLeaseResponse
+	58,  // 119: flotilla.go_client.PipelineResult.lease_put:type_name -> flotilla.go_client.LeasePutResponse
+	60,  // 120: flotilla.go_client.PipelineResult.revoke_lease:type_name -> flotilla.go_client.RevokeLeaseResponse
+	62,  // 121: flotilla.go_client.PipelineResult.get_lease:type_name -> flotilla.go_client.GetLeaseResponse
+	64,  // 122: flotilla.go_client.PipelineResult.lock:type_name -> flotilla.go_client.LockResponse
+	41,  // 123: flotilla.go_client.PipelineResult.snapshot_scan:type_name -> flotilla.go_client.ScanResponse
+	15,  // 124: flotilla.go_client.PipelineResult.snapshot_get:type_name -> flotilla.go_client.BatchGetResponse
+	41,  // 125: flotilla.go_client.PipelineResult.close_snapshot:type_name -> flotilla.go_client.ScanResponse
+	50,  // 126: flotilla.go_client.PipelineResult.redis_read:type_name -> flotilla.go_client.RedisReadResponse
+	52,  // 127: flotilla.go_client.PipelineResult.redis_write:type_name -> flotilla.go_client.RedisWriteResponse
+	5,   // 128: flotilla.go_client.WatchEvent.type:type_name -> flotilla.go_client.WatchEvent.Type
+	11,  // 129: flotilla.go_client.WatchEvent.row:type_name -> flotilla.go_client.KeyValue
+	70,  // 130: flotilla.go_client.WatchResponse.events:type_name -> flotilla.go_client.WatchEvent
+	6,   // 131: flotilla.go_client.Shard.route:type_name -> flotilla.go_client.Route
+	73,  // 132: flotilla.go_client.GetShardMapResponse.shards:type_name -> flotilla.go_client.Shard
+	72,  // 133: flotilla.go_client.GetShardMapResponse.nodes:type_name -> flotilla.go_client.Node
+	11,  // 134: flotilla.go_client.BatchGetResponse.Item.row:type_name -> flotilla.go_client.KeyValue
+	135, // [135:135] is the sub-list for method output_type
+	135, // [135:135] is the sub-list for method input_type
+	135, // [135:135] is the sub-list for extension type_name
+	135, // [135:135] is the sub-list for extension extendee
+	0,   // [0:135] is the sub-list for field type_name
 }
 
 func init() { file_flotilla_go_client_proto_init() }
@@ -7306,7 +7383,7 @@ func file_flotilla_go_client_proto_init() {
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_flotilla_go_client_proto_rawDesc), len(file_flotilla_go_client_proto_rawDesc)),
-			NumEnums:      5,
+			NumEnums:      6,
 			NumMessages:   80,
 			NumExtensions: 0,
 			NumServices:   0,

@@ -44,7 +44,8 @@ export async function editKey(key, onChange) {
   }
   if (entry.is_hash) {
     fields.save.disabled = fields.value.disabled = true;
-    fields.value.value = "This key holds a Redis hash. Only the Redis port reads its fields.";
+    fields.value.value =
+      `This key holds a Redis ${entry.value_type}. Use the Redis port to read it.`;
   } else if (bytes.fitsTextField(entry.value)) {
     fields.value.value = entry.value;
   } else {

@@ -29,7 +29,7 @@ function row(entry) {
     if (error) say(`${capital(error.message)}.`);
   });
   const left = entry.expire_time_ms && duration(Math.max(0, entry.expire_time_ms - Date.now()));
-  const facts = [entry.is_hash ? "Redis hash" : size(sizeOfJson(entry.value)),
+  const facts = [entry.is_hash ? `Redis ${entry.value_type}` : size(sizeOfJson(entry.value)),
     entry.is_leased && "leased", left && `expires in ${left}`, `v${entry.version}`];
   return html("li", open, html("span.muted", facts.filter(Boolean).join(" · ")),
     entry.value && html("code.wide", preview(entry.value)));
