@@ -142,6 +142,10 @@ std::optional<UsageError> FindUnknownWord(const CLI::App& app,
 }
 
 UsageError ExplainParseError(const CLI::App& command, const CLI::ParseError& error) {
+  // The argument is not quoted, because it may have a password.
+  if (error.get_name() == "ExtrasError" && PathOf(command) == "copy") {
+    return WithHelp(command, "copy takes only options; write --from before the source's URL");
+  }
   if (error.get_name() != "RequiredError") return WithHelp(command, error.what());
   std::vector<std::string> names;
   for (const CLI::App* each : SubcommandsOf(command)) names.push_back(each->get_name());

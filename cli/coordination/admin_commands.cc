@@ -97,7 +97,7 @@ void AddWaiters(Context& context, const v1::LockQueue& queue, const std::string&
   }
 }
 
-// A script would overlook the warning, so its list is cut only if it asks for that.
+// A script would overlook the warning, so its list is truncated only if it asks for that.
 uint64_t RowLimitOf(const Context& context, const OwnerArguments& arguments) {
   constexpr uint64_t kRowsOnTerminal = 1000;
   if (arguments.limit != 0) return arguments.limit;
@@ -125,7 +125,7 @@ class BoundedListing {
   ExitCode End(const std::string& items) {
     printer_.reset();  // prints the table
     if (rows_ > limit_) {
-      context_.environment().err << "warning: the list is cut after " << CountOf(limit_, "row")
+      context_.environment().err << "warning: showing only the first " << CountOf(limit_, "row")
                                  << "; raise --limit, or choose an --owner\n";
     }
     ExitCode code = kExitOk;

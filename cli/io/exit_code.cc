@@ -74,9 +74,21 @@ ExitCode ReportWriteError(std::ostream& err, std::string_view what, const Status
   return PrintError(err, what, status, OutcomeText(status.outcome()), what_next);
 }
 
+namespace {
+
+// A message may quote a misplaced URL. Its password may contain any character, even a space.
+std::string WithoutUrlLogin(std::string text) {
+  const size_t scheme = text.find("://");
+  const size_t at = text.rfind('@');
+  if (at != std::string::npos && scheme < at) text.replace(scheme, at - scheme, "://***");
+  return text;
+}
+
+}  // namespace
+
 ExitCode ReportUsageError(std::ostream& err, std::string_view why, std::string_view what_next) {
   err << "error: the command line is wrong\n"
-      << "why:   " << why << "\n"
+      << "why:   " << WithoutUrlLogin(std::string(why)) << "\n"
       << "try:   " << what_next << "\n";
   return kExitUsage;
 }

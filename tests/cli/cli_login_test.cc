@@ -71,5 +71,16 @@ TEST_F(CliLoginTest, AUserWithNothingElseKeepsTheTokenAndIsWarned) {
   EXPECT_EQ(Run({"--user", "bob", "version"}).err, "");
 }
 
+TEST_F(CliTest, NeverEchoesThePasswordOfAMisplacedUrl) {
+  const std::string url = "redis://ada:secret @secret@127.0.0.1:1";
+  const std::vector<std::vector<std::string>> lines = {
+      {"copy", url}, {"copy", "ada:secret@127.0.0.1:1"}, {"copy", "--timeout", url}, {url}};
+  for (const std::vector<std::string>& words : lines) {
+    const Ran ran = Run(words);
+    EXPECT_EQ(ran.code, 2);
+    EXPECT_EQ(ran.err.find("secret"), std::string::npos) << ran.err;
+  }
+}
+
 }  // namespace
 }  // namespace flotilla::cli

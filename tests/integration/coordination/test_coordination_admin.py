@@ -89,7 +89,7 @@ def test_all_leases_of_a_user_are_listed_and_revoked_in_pages(
     root.run("flotilla user remove eve")
     assert sorted(row["lease"] for row in listed(root, "lease list --owner eve")) == ids
     cut = root.run("flotilla lease list --limit 7")
-    assert len(cut.stdout.splitlines()) == 7 and "cut after 7 rows" in cut.stderr
+    assert len(cut.stdout.splitlines()) == 7 and "the first 7 rows" in cut.stderr
     shown = page_of(nodes[1])["leases"]
     assert (len(shown["items"]), shown["has_more"], shown["failures"]) == (200, True, [])
     assert listed(root, "lease revoke-all eve") == [{"revoked": len(keys), "deleted": 0}]
@@ -104,7 +104,7 @@ def test_the_watches_of_one_user_leave_room_and_all_are_listed(
     assert [(row["node"], row["user"], row["from"]) for row in listed(root, "watches")] == [
         *[(2, "ada", "shop/")] * 4, (2, "root", "k"), (3, "root", "k")]
     assert [row["node"] for row in page_of(nodes[0])["watches"]["items"]] == [2] * 5 + [3]
-    assert "cut after 5 rows" in root.run("flotilla watches --limit 5").stderr
+    assert "the first 5 rows" in root.run("flotilla watches --limit 5").stderr
     on_terminal = root.run("script -qec 'flotilla watches' /dev/null").stdout
     assert "prefix shop/" in on_terminal and "key k" in on_terminal
     for feed in feeds:

@@ -76,7 +76,7 @@ def test_every_port_and_node_counts(
         table = shell.run("flotilla shard hot-keys -o table").stdout
         assert len(table.splitlines()) == 9 and "\x1b" not in table
         cut = shell.run("flotilla shard hot-keys --limit 2")
-        assert len(cut.stdout.splitlines()) == 2 and "cut after 2 keys" in cut.stderr
+        assert len(cut.stdout.splitlines()) == 2 and "the first 2 keys" in cut.stderr
         items = web.call(second, "GET", "/v1/hot-keys").json["items"]
         assert ODD_KEY in [web.bytes_of(item["key"]) for item in items]
     for query in ("limit=101", "limit=-1", "last_slot=16384", "first_slot=2&last_slot=1", "x=1"):

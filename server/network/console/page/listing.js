@@ -52,7 +52,7 @@ export function obstacleOf(reply) {
 export function rowsOf({items, has_more: hasMore, failures}, row, {none, command}) {
   return [
     failures.map((why) => html("li.complaint", `The list is incomplete: ${why}.`)),
-    hasMore && html("li.muted", html("span", `The list is cut after ${items.length}. `,
+    hasMore && html("li.muted", html("span", `Showing only the first ${items.length}. `,
       "For more, run ", html("code", `flotilla ${command}`), ".")),
     items.length + failures.length === 0 && !hasMore && html("li.muted", none),
     items.map(row)];
