@@ -2,6 +2,7 @@ flotilla_library(backup
   SOURCES
     archiver.cc
     catalog.cc
+    collection_reader.cc
     dependencies.cc
     files.cc
     key_writer.cc
@@ -11,6 +12,7 @@ flotilla_library(backup
     point.cc
     prune.cc
     rebuilt_shard.cc
+    resp_reader.cc
     restore.cc
     session_merge.cc
     store.cc
@@ -19,7 +21,9 @@ flotilla_library(backup
     archiver.h
     catalog.h
     cluster.h
+    collection_reader.h
     dependencies.h
+    element.h
     files.h
     hint.h
     key_writer.h
@@ -29,6 +33,7 @@ flotilla_library(backup
     point.h
     prune.h
     rebuilt_shard.h
+    resp_reader.h
     restore.h
     session_merge.h
     store.h

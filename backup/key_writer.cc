@@ -23,8 +23,8 @@ constexpr std::string_view kZeroReply = ":0\r\n";
 // Each part renews it.
 FLOTILLA_LIMIT(std::chrono::milliseconds, kTemporaryKeyTtl, 10min, 2min);
 constexpr size_t kTemporarySuffixBytes = 17;
-// Limits the number of tiny fields in a part.
-constexpr size_t kBytesPerField = 32;
+// Each entry of a stream takes a command, and a call has at most 256.
+FLOTILLA_LIMIT(size_t, kEntriesPerPart, 250, 1);
 
 // The shard refuses a TTL whose end overflows by the leader's clock.
 std::string TtlWord(std::chrono::milliseconds ttl) {
@@ -32,8 +32,9 @@ std::string TtlWord(std::chrono::milliseconds ttl) {
 }
 
 absl::Status TemporaryKeyLost() {
-  return WithHint(absl::AbortedError("the temporary key of a large hash expired or was deleted"),
-                  "run the command again");
+  return WithHint(
+      absl::AbortedError("the temporary key of a large collection expired or was deleted"),
+      "run the command again");
 }
 
 absl::Status CheckReplies(const Replies& replies) {
@@ -53,6 +54,18 @@ std::string TemporaryKeyIn(sharding::Slot slot, std::string name, Random& random
     absl::StrAppend(&name, ".tmp-", absl::Hex(number & 0xffff'ffff'ffff, absl::kZeroPad12));
     if (sharding::SlotOf(name) == slot) return name;
   }
+}
+
+const char* AddingCommand(kv::ValueType type) {
+  if (type == kv::ValueType::kHash) return "hset";
+  if (type == kv::ValueType::kList) return "rpush";
+  return type == kv::ValueType::kSet ? "sadd" : "zadd";
+}
+
+// An entry's size is checked only when XADD runs, by which time the old key would be deleted.
+bool MayFailHalfway(kv::ValueType type, const Elements& elements) {
+  const auto is_large = [](const Element& entry) { return ElementBytes(entry) > kSafeEntryBytes; };
+  return type == kv::ValueType::kStream && std::ranges::any_of(elements, is_large);
 }
 
 Pending<KeyOutcome> OutcomeOf(Pending<Replies> call, bool overwrite) {
@@ -84,79 +97,89 @@ Pending<KeyOutcome> KeyWriter::PutString(const std::string& key, std::string val
   return Store(key, std::move(commands));
 }
 
-void KeyWriter::BeginHash(std::string key) { hash_ = {.key = std::move(key)}; }
+void KeyWriter::BeginCollection(std::string key, kv::ValueType type) {
+  open_ = {.key = std::move(key), .type = type};
+}
 
-absl::Status KeyWriter::AddField(std::string name, std::string value, uint64_t order) {
-  const size_t bytes = kBytesPerField + name.size() + value.size();
-  if (!hash_.fields.empty() && hash_.bytes + bytes > options_.part_bytes) {
-    FLOTILLA_RETURN_IF_ERROR(SendPart());
-  }
-  hash_.bytes += bytes;
-  hash_.fields.push_back({order, std::move(name), std::move(value)});
+absl::Status KeyWriter::AddElement(Element element) {
+  const bool is_entry = open_.type == kv::ValueType::kStream;
+  const size_t bytes = ElementBytes(element) + (is_entry ? open_.key.size() : 0);
+  const bool is_full = open_.bytes + bytes > options_.part_bytes ||
+                       (is_entry && open_.elements.size() == kEntriesPerPart);
+  if (is_full && !open_.elements.empty()) FLOTILLA_RETURN_IF_ERROR(SendPart());
+  open_.bytes += bytes;
+  open_.elements.push_back(std::move(element));
   return absl::OkStatus();
 }
 
-Words KeyWriter::TakeFields(const std::string& key) {
-  FLOTILLA_CHECK(!hash_.fields.empty());
-  std::ranges::stable_sort(hash_.fields, {}, &Field::order);
-  Words hset = {"hset", key};
-  for (Field& field : hash_.fields) {
-    hset.push_back(std::move(field.name));
-    hset.push_back(std::move(field.value));
+void KeyWriter::AppendPart(const std::string& key, std::vector<Words>& commands) const {
+  FLOTILLA_CHECK(!open_.elements.empty());
+  const bool is_stream = open_.type == kv::ValueType::kStream;
+  if (!is_stream) {
+    commands.push_back({AddingCommand(open_.type), key});
+  } else if (open_.temporary_key.empty() && open_.elements.front().size() == 1) {
+    // Only XADD creates a stream, so an empty one is made by trimming.
+    commands.push_back({"xadd", key, "maxlen", "0", "0-1", "", ""});
   }
-  hash_.fields.clear();
-  hash_.bytes = 0;
-  return hset;
+  for (const Element& element : open_.elements) {
+    if (is_stream) commands.push_back({element.size() == 1 ? "xsetid" : "xadd", key});
+    Words& words = commands.back();
+    if (open_.type == kv::ValueType::kSortedSet) {
+      words.insert(words.end(), element.rbegin(), element.rend());
+    } else {
+      words.insert(words.end(), element.begin(), element.end());
+    }
+  }
 }
 
 absl::Status KeyWriter::SendPart() {
   absl::Status sent = WritePart();
+  open_.elements.clear();
+  open_.bytes = 0;
   // The earlier parts would use up the quota or the disk until they expire.
-  if (absl::IsResourceExhausted(sent)) DiscardHash();
+  if (absl::IsResourceExhausted(sent) || absl::IsInternal(sent)) DiscardCollection();
   return sent;
 }
 
 absl::Status KeyWriter::WritePart() {
-  const std::string& key = hash_.key;
-  const std::string& temporary = hash_.temporary_key;
-  Words hset = TakeFields(temporary);
+  const std::string& key = open_.key;
+  const std::string& temporary = open_.temporary_key;
   if (temporary.empty()) {
-    absl::Status sent = SendFirstPart(hset, key);
+    absl::Status sent = SendFirstPart(key);
     if (!absl::IsInvalidArgument(sent) || key.size() <= kTemporarySuffixBytes) return sent;
     // The suffix may have taken the key over the cluster's limit.
-    return SendFirstPart(hset, key.substr(0, key.size() - kTemporarySuffixBytes));
+    return SendFirstPart(key.substr(0, key.size() - kTemporarySuffixBytes));
   }
   kv::redis::Call call{.is_transaction = true};
   call.commands.push_back({"exists", temporary});
-  call.commands.push_back(std::move(hset));
+  AppendPart(temporary, call.commands);
   call.commands.push_back({"pexpire", temporary, TtlWord(kTemporaryKeyTtl)});
   FLOTILLA_ASSIGN_OR_RETURN(const Replies replies, port_.Write(std::move(call))());
   FLOTILLA_RETURN_IF_ERROR(CheckReplies(replies));
-  // HSET has then begun a new hash, which lacks the earlier parts.
+  // The part has then begun a new collection, which lacks the earlier ones.
   if (replies.empty() || replies.front() == kZeroReply) return TemporaryKeyLost();
   return absl::OkStatus();
 }
 
-absl::Status KeyWriter::SendFirstPart(const Words& hset, std::string stem) {
-  std::string temporary = TemporaryKeyIn(sharding::SlotOf(hash_.key), std::move(stem), random_);
-  kv::redis::Call call{.commands = {hset, {"pexpire", temporary, TtlWord(kTemporaryKeyTtl)}},
-                       .watched = {{.key = temporary, .version = 0}},
-                       .is_transaction = true};
-  call.commands.front()[1] = temporary;
+absl::Status KeyWriter::SendFirstPart(std::string stem) {
+  std::string temporary = TemporaryKeyIn(sharding::SlotOf(open_.key), std::move(stem), random_);
+  kv::redis::Call call{.watched = {{.key = temporary, .version = 0}}, .is_transaction = true};
+  AppendPart(temporary, call.commands);
+  call.commands.push_back({"pexpire", temporary, TtlWord(kTemporaryKeyTtl)});
   FLOTILLA_ASSIGN_OR_RETURN(const Replies replies, port_.Write(std::move(call))());
   if (replies.empty()) {
-    return WithHint(absl::AbortedError("the temporary key for a large hash already exists"),
+    return WithHint(absl::AbortedError("the temporary key for a large collection already exists"),
                     "run the command again, which chooses another temporary key");
   }
-  hash_.temporary_key = std::move(temporary);
+  open_.temporary_key = std::move(temporary);
   return CheckReplies(replies);
 }
 
-Pending<KeyOutcome> KeyWriter::FinishHash(std::chrono::milliseconds ttl) {
-  const std::string& key = hash_.key;
-  if (hash_.temporary_key.empty()) {
+Pending<KeyOutcome> KeyWriter::FinishCollection(std::chrono::milliseconds ttl) {
+  const std::string& key = open_.key;
+  if (open_.temporary_key.empty() && !MayFailHalfway(open_.type, open_.elements)) {
     std::vector<Words> commands = {{"del", key}};
-    commands.push_back(TakeFields(key));
+    AppendPart(key, commands);
     if (ttl.count() != 0) commands.push_back({"pexpire", key, TtlWord(ttl)});
     return Store(key, std::move(commands));
   }
@@ -164,7 +187,7 @@ Pending<KeyOutcome> KeyWriter::FinishHash(std::chrono::milliseconds ttl) {
   if (absl::Status sent = SendPart(); !sent.ok()) {
     return [sent]() -> absl::StatusOr<KeyOutcome> { return sent; };
   }
-  const std::string temporary = std::exchange(hash_.temporary_key, {});
+  const std::string temporary = std::exchange(open_.temporary_key, {});
   kv::redis::Call call{.is_transaction = true};
   call.commands.push_back({"exists", key});
   call.commands.push_back(ttl.count() == 0 ? Words{"persist", temporary}
@@ -174,11 +197,11 @@ Pending<KeyOutcome> KeyWriter::FinishHash(std::chrono::milliseconds ttl) {
   return OutcomeOf(port_.Write(std::move(call)), options_.overwrite);
 }
 
-void KeyWriter::DiscardHash() {
-  const OpenHash hash = std::exchange(hash_, {});
-  if (hash.temporary_key.empty()) return;
+void KeyWriter::DiscardCollection() {
+  const OpenCollection open = std::exchange(open_, {});
+  if (open.temporary_key.empty()) return;
   kv::redis::Call call{.is_transaction = true};
-  call.commands.push_back({"del", hash.temporary_key});
+  call.commands.push_back({"del", open.temporary_key});
   // If this fails, the key expires.
   port_.Write(std::move(call))().IgnoreError();
 }

@@ -11,8 +11,10 @@
 
 #include "absl/functional/any_invocable.h"
 #include "absl/status/statusor.h"
+#include "backup/element.h"
 #include "base/random.h"
 #include "kv/commands/redis_call.h"
+#include "kv/commands/value_type.h"
 
 namespace flotilla::backup {
 
@@ -34,8 +36,7 @@ enum class KeyOutcome : uint8_t { kCreated, kOverwritten, kSkipped };
 
 struct KeyWriterOptions {
   bool overwrite = false;
-  // A larger hash is written in parts of about this size.
-  size_t part_bytes = 256 << 10;
+  size_t part_bytes = kCollectionPartBytes;
 };
 
 // Single-threaded. Here and below, a `ttl` of 0 means that the key does not expire.
@@ -51,42 +52,40 @@ class KeyWriter {
   Pending<KeyOutcome> PutString(const std::string& key, std::string value,
                                 std::chrono::milliseconds ttl);
 
-  // One hash is open at a time. A hash that exceeds one part is assembled under a temporary key in
-  // the same slot, and then renamed. That key expires if the process ends first.
-  void BeginHash(std::string key);
-  // Within a part, the fields are added in ascending `order`. Blocks while it sends a full part.
-  // kAborted, here and from FinishHash: the temporary key has been deleted or has expired.
-  absl::Status AddField(std::string name, std::string value, uint64_t order = 0);
-  // Precondition: a field has been added.
-  Pending<KeyOutcome> FinishHash(std::chrono::milliseconds ttl);
+  // One collection is open at a time. If it exceeds one part, it is assembled under a temporary key
+  // in the same slot, and then renamed. That key expires if the process ends first. Each attempt
+  // has a new one, so a repetition never appends to a list again.
+  void BeginCollection(std::string key, kv::ValueType type);
+  // The element must be valid for the type. Blocks while it sends a full part. After an error,
+  // discard the collection or begin it again. kAborted, here and from FinishCollection: the
+  // temporary key has been deleted or has expired.
+  absl::Status AddElement(Element element);
+  // Precondition: an element has been added.
+  Pending<KeyOutcome> FinishCollection(std::chrono::milliseconds ttl);
   // Deletes the temporary key, if there is one.
-  void DiscardHash();
+  void DiscardCollection();
 
  private:
-  struct Field {
-    uint64_t order = 0;
-    std::string name;
-    std::string value;
-  };
-  struct OpenHash {
+  struct OpenCollection {
     std::string key;
+    kv::ValueType type = kv::ValueType::kHash;
     std::string temporary_key;  // empty until the first part is stored
-    std::vector<Field> fields;  // of the next part
+    Elements elements;          // of the next part
     size_t bytes = 0;
   };
 
   // The first of the commands must reply whether the key existed.
   Pending<KeyOutcome> Store(const std::string& key, std::vector<kv::redis::Words> commands);
-  // Returns the command that sets the fields of the next part.
-  kv::redis::Words TakeFields(const std::string& key);
+  // Appends the commands that add the next part to `key`.
+  void AppendPart(const std::string& key, std::vector<kv::redis::Words>& commands) const;
   absl::Status SendPart();
   absl::Status WritePart();
-  absl::Status SendFirstPart(const kv::redis::Words& hset, std::string stem);
+  absl::Status SendFirstPart(std::string stem);
 
   KeyPort& port_;
   Random random_;
   const KeyWriterOptions options_;
-  OpenHash hash_;
+  OpenCollection open_;
 };
 
 }  // namespace flotilla::backup

@@ -8,12 +8,13 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
+#include "backup/collection_reader.h"
 #include "backup/hint.h"
 #include "backup/restore.h"
-#include "base/coding.h"
 #include "base/limit.h"
 #include "base/status_macros.h"
 #include "kv/expiry.h"
+#include "kv/read.h"
 #include "kv/rows/rows.h"
 
 namespace flotilla::backup {
@@ -22,27 +23,59 @@ namespace {
 
 FLOTILLA_LIMIT(size_t, kKeysInFlightMax, 512, 1);
 FLOTILLA_LIMIT(size_t, kKeyBytesInFlightMax, 16 << 20, 1);
-FLOTILLA_LIMIT(size_t, kLargeHashBytes, 1 << 20, 16);
+FLOTILLA_LIMIT(size_t, kLargeCollectionBytes, 1 << 20, 16);
+// The fields of a hash keep their order within a page.
+FLOTILLA_LIMIT(size_t, kFirstRestoredPage, 10'000, 1);
 
-std::string NameInMessage(std::string_view key) {
+std::string NameInMessage(uint32_t database, std::string_view key) {
   constexpr size_t kShownBytes = 100;
   return absl::StrCat("key \"", absl::Utf8SafeCEscape(AbslView(key.substr(0, kShownBytes))),
-                      key.size() > kShownBytes ? "...\"" : "\"");
+                      key.size() > kShownBytes ? "...\"" : "\"",
+                      database == 0 ? "" : absl::StrCat(" in database ", database));
+}
+
+struct KeyInBackup {
+  const RebuiltShard& shard;
+  uint32_t database;
+  std::string_view key;
+  const kv::DataRow& row;
+};
+
+absl::Status VisitElements(const KeyInBackup& source, const ElementVisitor& visit) {
+  const auto run = [&](const auto& commands) -> absl::StatusOr<std::vector<Reply>> {
+    const kv::ReadRequest read{
+        .keyspace = source.database,
+        .operation = kv::redis::ReadCall{{.commands = commands, .is_transaction = true}},
+        .ignores_locks = true};
+    // The limit on keys may have been lowered since this one was written.
+    kv::AppliedState state = source.shard.applied();
+    state.limits = kv::Limits();
+    FLOTILLA_ASSIGN_OR_RETURN(kv::ReadResult result,
+                              kv::ExecuteRead(source.shard.rows(), state, read));
+    std::vector<Reply> replies;
+    for (std::optional<kv::Row>& row : result.rows) {
+      FLOTILLA_ASSIGN_OR_RETURN(replies.emplace_back(), ParseReply(std::move(row->value)));
+    }
+    return replies;
+  };
+  return CollectionReader(std::string(source.key), source.row.type, kFirstRestoredPage)
+      .ReadRest(run, visit);
 }
 
 class LiveRestorer {
  public:
-  LiveRestorer(const Catalog& catalog, const Workshop& workshop, KeyWriter& writer,
+  LiveRestorer(const Catalog& catalog, const Workshop& workshop, const KeyWriters& writers,
                const LiveRestoreOptions& options)
-      : catalog_(catalog), workshop_(workshop), writer_(writer), options_(options) {}
+      : catalog_(catalog), workshop_(workshop), writers_(writers), options_(options) {}
 
   absl::StatusOr<LiveRestoreProgress> Run() {
     if (options_.new_prefix.size() > options_.prefix.size()) {
       FLOTILLA_RETURN_IF_ERROR(CheckLongestKey());
     }
-    absl::Status status = Visit([this](const auto& shard, std::string_view key, const auto& row) {
-      return RestoreKey(shard, NewKey(key), row);
-    });
+    absl::Status status =
+        Visit([this](const auto& shard, uint32_t database, std::string_view key, const auto& row) {
+          return RestoreKey({shard, database, key, row});
+        });
     // After a failure too, so that the counts include the writes that were in flight.
     while (!in_flight_.empty()) status.Update(AwaitOldest());
     if (!status.ok()) return status;
@@ -51,6 +84,7 @@ class LiveRestorer {
 
  private:
   struct InFlight {
+    uint32_t database = 0;
     std::string key;
     size_t bytes = 0;
     Pending<KeyOutcome> outcome;
@@ -63,7 +97,11 @@ class LiveRestorer {
       progress_.shards_done = read.shards_done;
       options_.on_progress(progress_);
     };
-    return VisitKeys(catalog_, workshop_, source, visit);
+    const auto visit_chosen = [&](const auto& shard, uint32_t database, auto key, const auto& row) {
+      if (options_.database.value_or(database) != database) return absl::OkStatus();
+      return visit(shard, database, key, row);
+    };
+    return VisitKeys(catalog_, workshop_, source, visit_chosen);
   }
 
   std::string NewKey(std::string_view key) const {
@@ -81,71 +119,72 @@ class LiveRestorer {
   // Only the cluster knows its limit, and a read tells whether a key is within it.
   absl::Status CheckLongestKey() {
     std::string longest;
+    uint32_t its_database = 0;
     progress_.is_checking = true;
-    FLOTILLA_RETURN_IF_ERROR(Visit([&](const auto&, std::string_view key, const auto& row) {
-      if (key.size() > longest.size() && RemainingTtl(row).has_value()) longest = key;
+    FLOTILLA_RETURN_IF_ERROR(Visit([&](const auto&, uint32_t database, auto key, const auto& row) {
+      if (key.size() > longest.size() && RemainingTtl(row).has_value()) {
+        longest = key;
+        its_database = database;
+      }
       return absl::OkStatus();
     }));
     progress_.is_checking = false;
     if (longest.empty()) return absl::OkStatus();
-    absl::Status probed = writer_.Probe(NewKey(longest))().status();
+    FLOTILLA_ASSIGN_OR_RETURN(KeyWriter* const writer, writers_(its_database));
+    absl::Status probed = writer->Probe(NewKey(longest))().status();
     if (!absl::IsInvalidArgument(probed)) return probed;
-    return WithHint(
-        Annotate(probed, "the new prefix makes " + NameInMessage(longest) + " too long"),
-        "choose a shorter --to-prefix; nothing was written");
+    return WithHint(Annotate(probed, "the new prefix makes " +
+                                         NameInMessage(its_database, longest) + " too long"),
+                    "choose a shorter --to-prefix; nothing was written");
   }
 
-  absl::Status RestoreKey(const RebuiltShard& shard, std::string key, const kv::DataRow& row) {
+  absl::Status RestoreKey(const KeyInBackup& source) {
+    std::string key = NewKey(source.key);
     // The wait comes first, because it would lengthen the key's life.
     while (in_flight_.size() >= kKeysInFlightMax || bytes_in_flight_ >= kKeyBytesInFlightMax) {
       FLOTILLA_RETURN_IF_ERROR(AwaitOldest());
     }
-    absl::StatusOr<Pending<KeyOutcome>> write = StartWrite(shard, key, row);
-    if (!write.ok()) return Annotate(write.status(), NameInMessage(key));
+    absl::StatusOr<Pending<KeyOutcome>> write = StartWrite(source, key);
+    if (!write.ok()) return Annotate(write.status(), NameInMessage(source.database, key));
     if (*write == nullptr) {
       ++progress_.expired;
       return absl::OkStatus();
     }
-    const size_t bytes = key.size() + row.value.size() + std::exchange(field_bytes_, 0);
+    const size_t bytes = key.size() + source.row.value.size() + std::exchange(element_bytes_, 0);
     bytes_in_flight_ += bytes;
-    in_flight_.push_back({std::move(key), bytes, *std::move(write)});
+    in_flight_.push_back({source.database, std::move(key), bytes, *std::move(write)});
     return absl::OkStatus();
   }
 
   // Returns null if the key has expired.
-  absl::StatusOr<Pending<KeyOutcome>> StartWrite(const RebuiltShard& shard, const std::string& key,
-                                                 const kv::DataRow& row) {
+  absl::StatusOr<Pending<KeyOutcome>> StartWrite(const KeyInBackup& source,
+                                                 const std::string& key) {
+    const kv::DataRow& row = source.row;
     std::optional<std::chrono::milliseconds> ttl = RemainingTtl(row);
     if (!ttl.has_value()) return Pending<KeyOutcome>();
-    if (options_.dry_run) return writer_.Probe(key);
-    if (!row.is_collection()) return writer_.PutString(key, std::string(row.value), *ttl);
+    FLOTILLA_ASSIGN_OR_RETURN(KeyWriter* const writer, writers_(source.database));
+    if (options_.dry_run) return writer->Probe(key);
+    if (!row.is_collection()) return writer->PutString(key, std::string(row.value), *ttl);
     FLOTILLA_ASSIGN_OR_RETURN(const kv::redis::CollectionHead head,
                               kv::DecodeCollectionHead(row.value));
-    // This read only saves the upload of a large hash that would be skipped. The final write checks
-    // again.
-    if (head.bytes > kLargeHashBytes) {
-      FLOTILLA_ASSIGN_OR_RETURN(const KeyOutcome outcome, writer_.Probe(key)());
+    // This read only saves the upload of a large collection that would be skipped. The final write
+    // checks again.
+    if (head.bytes > kLargeCollectionBytes) {
+      FLOTILLA_ASSIGN_OR_RETURN(const KeyOutcome outcome, writer->Probe(key)());
       if (outcome == KeyOutcome::kSkipped) {
         return Pending<KeyOutcome>(
             []() -> absl::StatusOr<KeyOutcome> { return KeyOutcome::kSkipped; });
       }
     }
-    writer_.BeginHash(key);
-    FLOTILLA_RETURN_IF_ERROR(AddFields(shard, head.id));
+    writer->BeginCollection(key, row.type);
+    FLOTILLA_RETURN_IF_ERROR(VisitElements(source, [&](Element element) {
+      element_bytes_ += ElementBytes(element);
+      return writer->AddElement(std::move(element));
+    }));
     ttl = RemainingTtl(row);
-    if (ttl.has_value()) return writer_.FinishHash(*ttl);
-    writer_.DiscardHash();
+    if (ttl.has_value()) return writer->FinishCollection(*ttl);
+    writer->DiscardCollection();
     return Pending<KeyOutcome>();
-  }
-
-  absl::Status AddFields(const RebuiltShard& shard, uint64_t hash) {
-    return shard.ForEachRow(kv::FieldRowsPrefix(hash), [this](auto row_key, auto row) {
-      Decoder in(row);
-      const uint64_t order = in.Varint();
-      field_bytes_ += row_key.size() + row.size();
-      return writer_.AddField(std::string(kv::DecodeFieldRowKey(row_key).field),
-                              std::string(in.rest()), order);
-    });
   }
 
   absl::Status AwaitOldest() {
@@ -153,7 +192,8 @@ class LiveRestorer {
     in_flight_.pop_front();
     bytes_in_flight_ -= oldest.bytes;
     const absl::StatusOr<KeyOutcome> outcome = oldest.outcome();
-    if (!outcome.ok()) return Annotate(outcome.status(), NameInMessage(oldest.key));
+    if (!outcome.ok())
+      return Annotate(outcome.status(), NameInMessage(oldest.database, oldest.key));
     ++(*outcome == KeyOutcome::kSkipped ? progress_.skipped : progress_.restored);
     if (*outcome == KeyOutcome::kOverwritten) ++progress_.overwritten;
     options_.on_progress(progress_);
@@ -162,20 +202,20 @@ class LiveRestorer {
 
   const Catalog& catalog_;
   const Workshop& workshop_;
-  KeyWriter& writer_;
+  const KeyWriters& writers_;
   const LiveRestoreOptions& options_;
   std::deque<InFlight> in_flight_;
   size_t bytes_in_flight_ = 0;
-  size_t field_bytes_ = 0;  // of the hash that was begun last
+  size_t element_bytes_ = 0;  // of the collection that was begun last
   LiveRestoreProgress progress_;
 };
 
 }  // namespace
 
 absl::StatusOr<LiveRestoreProgress> RestoreLive(const Catalog& catalog, const Workshop& workshop,
-                                                KeyWriter& writer,
+                                                const KeyWriters& writers,
                                                 const LiveRestoreOptions& options) {
-  return LiveRestorer(catalog, workshop, writer, options).Run();
+  return LiveRestorer(catalog, workshop, writers, options).Run();
 }
 
 }  // namespace flotilla::backup

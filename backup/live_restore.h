@@ -6,6 +6,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <string>
 
 #include "absl/status/statusor.h"
@@ -30,7 +31,8 @@ struct LiveRestoreProgress {
 struct LiveRestoreOptions {
   WallTime time;
   std::string prefix;
-  std::string new_prefix;  // replaces `prefix` in every key
+  std::string new_prefix;            // replaces `prefix` in every key
+  std::optional<uint32_t> database;  // none: all
   // Reads which keys exist, and counts what a restore would do.
   bool dry_run = false;
   // The wall clock from which the remaining TTLs are measured.
@@ -38,11 +40,14 @@ struct LiveRestoreOptions {
   std::function<void(const LiveRestoreProgress&)> on_progress = [](const LiveRestoreProgress&) {};
 };
 
+// Returns the writer for a database, which lasts until the restore ends.
+using KeyWriters = std::function<absl::StatusOr<KeyWriter*>(uint32_t database)>;
+
 // The cluster stays unchanged if a file is damaged (kDataLoss), the backup lacks the time
 // (kOutOfRange), or the new prefix makes a key too long (kInvalidArgument). After any other failure
 // some keys are restored, each of them completely, and running it again restores the rest.
 absl::StatusOr<LiveRestoreProgress> RestoreLive(const Catalog& catalog, const Workshop& workshop,
-                                                KeyWriter& writer,
+                                                const KeyWriters& writers,
                                                 const LiveRestoreOptions& options);
 
 }  // namespace flotilla::backup

@@ -52,7 +52,9 @@ flotilla_library(cli_commands
     coordination/watch_command.cc
     coordination/watchdog.cc
     io/client_port.cc
+    io/cluster_collections.cc
     io/context.cc
+    io/database_clients.cc
     io/duration_text.cc
     io/exit_code.cc
     io/input.cc
@@ -69,6 +71,7 @@ flotilla_library(cli_commands
     io/text_decoder.cc
     io/text_encoding.cc
     records/byte_source.cc
+    records/collection_check.cc
     records/delimiter.cc
     records/foreign_data.cc
     records/heading.cc
@@ -115,7 +118,9 @@ flotilla_library(cli_commands
     coordination/watch_command.h
     coordination/watchdog.h
     io/client_port.h
+    io/cluster_collections.h
     io/context.h
+    io/database_clients.h
     io/duration_text.h
     io/entry_fields.h
     io/environment.h
@@ -134,6 +139,7 @@ flotilla_library(cli_commands
     io/text_decoder.h
     io/text_encoding.h
     records/byte_source.h
+    records/collection_check.h
     records/delimiter.h
     records/export_marks.h
     records/foreign_data.h
@@ -164,8 +170,6 @@ flotilla_library(cli_commands
     flotilla::storage
     OpenSSL::Crypto)
 
-flotilla_proto(etcd GRPC PROTOS cli/copy/etcd.proto IMPORT_ROOT ${PROJECT_SOURCE_DIR})
-
 flotilla_library(cli_copy
   SOURCES
     copy/copier.cc
@@ -182,7 +186,6 @@ flotilla_library(cli_copy
     copy/redis_connection.cc
     copy/redis_primaries.cc
     copy/redis_source.cc
-    copy/resp_reader.cc
     copy/skipped_keys.cc
     copy/source_url.cc
     copy/store.cc
@@ -203,7 +206,6 @@ flotilla_library(cli_copy
     copy/redis_connection.h
     copy/redis_primaries.h
     copy/redis_source.h
-    copy/resp_reader.h
     copy/skipped_keys.h
     copy/source_url.h
     copy/store.h

@@ -57,6 +57,7 @@ void AddRestoreOptions(CLI::App& command, BackupArguments& given) {
   command
       .add_flag("--overwrite", given.overwrite, "Replace existing keys instead of skipping them")
       ->needs(live);
+  AddDatabase(command, given.database, "Only this Redis database (default: all)")->needs(live);
   command.add_flag("--dry-run", given.dry_run, "Count what would be restored, and write nothing")
       ->needs(live);
 }

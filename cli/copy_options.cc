@@ -4,6 +4,7 @@
 
 #include "cli/command_tree.h"
 #include "cli/copy/copy_command.h"
+#include "cli/option_kinds.h"
 
 namespace flotilla::cli {
 
@@ -48,9 +49,13 @@ void AddCopy(CommandTree& tree, const char* group) {
   const auto given = std::make_shared<copy::CopyArguments>();
   CLI::App& command = *tree.AddWithJson(tree.app(), "copy",
                                         "Copy keys from a running etcd, Redis or Flotilla", group);
-  command.add_option("--from", given->from, "etcd://HOSTS, redis://HOSTS[/DB] or flotilla://HOSTS")
+  command
+      .add_option("--from", given->from,
+                  "etcd://HOSTS, redis://HOSTS[/DB] or flotilla://HOSTS[/DB]")
       ->type_name("URL");
   AddCopiedKeys(command, *given);
+  AddDatabase(command, given->database,
+              "The target's Redis database (default: the same as the source's)");
   command.add_flag("--follow", given->follow, "Keep the target equal to the source until --finish");
   command.add_flag("--verify", given->verify, "Only compare both sides, and list the differences")
       ->excludes("--follow");

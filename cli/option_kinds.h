@@ -13,6 +13,7 @@
 #include "base/decimal.h"
 #include "cli/io/duration_text.h"
 #include "flotilla/types.h"
+#include "kv/commands/limits.h"
 #include <CLI/CLI.hpp>
 
 namespace flotilla::cli {
@@ -94,6 +95,13 @@ inline CLI::Option* AddSize(CLI::App& command, const std::string& name,
 
 inline void AddNode(CLI::App& command, const char* name, uint64_t& node, const char* description) {
   AddNumber(command, name, node, description, {.min = 1})->required();
+}
+
+inline CLI::Option* AddDatabase(CLI::App& command, std::optional<uint32_t>& database,
+                                const std::string& description) {
+  return AddNumber<uint32_t>(command, "--database",
+                             [&database](uint32_t number) { database = number; }, description,
+                             {.max = kv::kDatabaseCount - 1});
 }
 
 inline void AddKey(CLI::App& command, std::string& key) {

@@ -100,11 +100,13 @@ void AddExportOptions(CLI::App& command, ExportArguments& arguments) {
   command.add_option("file", arguments.file, "The file to write (default: standard output)")
       ->type_name("FILE");
   AddFormat(command, arguments.format, {{"json", RecordFormat::kJson}, {"tab", RecordFormat::kTab}},
-            "json (the default), or tab, which omits TTLs and hashes");
+            "json (the default), or tab, which omits TTLs and collections");
   AddChoice(command, arguments.count,
             {"--count", "Add a record count that import checks (default for json)"},
             {"--no-count", "Omit the record count (default for tab)"});
-  command.add_flag("--no-hashes", arguments.without_hashes, "Leave out Redis hashes");
+  command.add_flag("--no-hashes", arguments.only_strings,
+                   "Leave out Redis hashes and all other collections");
+  AddDatabase(command, arguments.database, "Only this Redis database (default: all)");
   AddRange(command, arguments.range);
   AddPrefix(command, "--prefix", arguments.range);
   AddStale(command, arguments.stale);

@@ -172,6 +172,7 @@ std::string OptionsToRepeat(const BackupArguments& arguments) {
   if (arguments.all) words += " --all";
   if (!arguments.prefix.empty()) words += " --prefix " + AsShellWord(arguments.prefix);
   if (arguments.new_prefix) words += " --to-prefix " + AsShellWord(*arguments.new_prefix);
+  if (arguments.database) words += " --database " + std::to_string(*arguments.database);
   if (arguments.at) words += " --at " + AsShellWord(*arguments.at);
   if (arguments.overwrite) words += " --overwrite";
   if (arguments.dry_run) words += " --dry-run";
@@ -307,10 +308,10 @@ ExitCode RunLiveRestore(Context& context, const BackupArguments& arguments) {
     return ReportUsageError(environment.err, "--to-prefix is empty",
                             "name a prefix, or omit the option to restore the keys in place");
   }
-  KvClient* const client = context.Connect();
-  if (client == nullptr) return kExitUsage;
+  if (context.Connect() == nullptr) return kExitUsage;
   // The default is long enough for a failover or two.
-  ClientKeyWriter keys(*client, context.TimeoutOr(std::chrono::seconds(60)), arguments.overwrite);
+  DatabaseWriters writers(context.databases(), context.TimeoutOr(std::chrono::seconds(60)),
+                          arguments.overwrite);
   std::string how_far;
   const absl::Status why = WorkOnBackup(context, arguments, [&](auto& opened, WallTime time) {
     Ticker ticker(environment);
@@ -319,6 +320,7 @@ ExitCode RunLiveRestore(Context& context, const BackupArguments& arguments) {
         .time = time,
         .prefix = arguments.prefix,
         .new_prefix = arguments.new_prefix.value_or(arguments.prefix),
+        .database = arguments.database,
         .dry_run = arguments.dry_run,
         .now = [&environment] { return WallNow(environment); },
         .on_progress =
@@ -329,7 +331,8 @@ ExitCode RunLiveRestore(Context& context, const BackupArguments& arguments) {
               });
             }};
     const auto done =
-        backup::RestoreLive(opened.catalog(), opened.workshop(), keys.writer(), options);
+        backup::RestoreLive(opened.catalog(), opened.workshop(),
+                            std::bind_front(&DatabaseWriters::Get, &writers), options);
     ticker.Clear();
     if (done.ok()) PrintLiveRestore(context, arguments, time, *done);
     if (last.restored > 0 && !arguments.dry_run) {

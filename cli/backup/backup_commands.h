@@ -26,6 +26,7 @@ struct BackupArguments {
   bool live = false;  // restore keys into a cluster that is in use
   bool all = false;
   std::optional<std::string> new_prefix;
+  std::optional<uint32_t> database;  // none: all
   bool overwrite = false;
 
   std::optional<uint64_t> keep_last;

@@ -3,15 +3,18 @@
 #include <deque>
 #include <functional>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <system_error>
 #include <utility>
-#include <vector>
 
-#include "base/decimal.h"
+#include "absl/strings/str_join.h"
+#include "base/status_macros.h"
 #include "cli/commands/transfer_commands.h"
 #include "cli/io/client_port.h"
+#include "cli/io/cluster_collections.h"
+#include "cli/io/entry_fields.h"
 #include "cli/io/output_file.h"
 #include "cli/io/progress.h"
 #include "cli/records/record_writer.h"
@@ -50,32 +53,12 @@ Status Unwritable() {
 
 ExitCode ReportUnwritable(Context& context) { return context.Report("export", Unwritable()); }
 
-// Returns the strings in a RESP2 reply, whatever arrays they are in.
-std::vector<std::string> StringsIn(std::string_view reply) {
-  std::vector<std::string> strings;
-  for (size_t end = 0; (end = reply.find("\r\n")) != std::string_view::npos;) {
-    const std::optional<size_t> size =
-        reply.starts_with('$') ? ParseNumber<size_t>(reply.substr(1, end - 1)) : std::nullopt;
-    reply.remove_prefix(end + 2);
-    if (!size.has_value()) continue;
-    strings.emplace_back(reply.substr(0, *size));
-    reply.remove_prefix(std::min(reply.size(), strings.back().size() + 2));
-  }
-  return strings;
-}
-
 class Exporter {
  public:
-  Exporter(Context& context, KvClient& client, const ExportArguments& arguments,
-           const Output& output)
+  Exporter(Context& context, const ExportArguments& arguments, const Output& output)
       : context_(context),
-        client_(client),
         arguments_(arguments),
         output_(output),
-        // The hashes of the last page are read after it.
-        scan_(client.Scan(arguments.range, {.level = level(),
-                                            .snapshot = arguments.snapshot,
-                                            .keep_snapshot = arguments.snapshot})),
         progress_(context.environment(), "export", std::nullopt),
         writer_(arguments.format, arguments.count.value_or(is_json())) {}
 
@@ -89,9 +72,17 @@ class Exporter {
       return ReportUnwritable(context_);
     std::ostream& err = context_.environment().err;
     err << "exported " << progress_.Summary() << "\n";
-    hashes_.Tell(err, is_json() ? "Redis hashes left out"
-                                : "--format tab cannot hold hashes, but --format json can; Redis "
-                                  "hashes left out");
+    collections_.Tell(err, is_json() ? "Redis collections left out"
+                                     : "--format tab cannot hold hashes and other collections, but "
+                                       "--format json can; Redis collections left out");
+    if (!is_json() && !other_databases_.empty()) {
+      err << "note:  --format tab holds one database, which --database selects; Redis databases "
+             "left out: "
+          << absl::StrJoin(other_databases_, ", ") << "\n";
+    }
+    if (context_.databases().has_denied()) {
+      err << "note:  the Redis databases that you may not read were not searched\n";
+    }
     unreadable_hashes_.Tell(err, "a node runs an older release; Redis hashes left out");
     leased_.Tell(err,
                  "keys of leases and locks left out, because an import would keep them forever");
@@ -100,14 +91,15 @@ class Exporter {
   }
 
  private:
-  // The first pages of hashes are read ahead, or each hash would cost a round trip.
+  // The first pages of collections are read ahead, or each would cost a round trip.
   static constexpr size_t kReadAheadKeys = 64;
   static constexpr size_t kReadAheadValueBytes = 64 << 10;
   static constexpr size_t kWriteBytes = 32 << 10;
+  static constexpr int kRereadsMax = 100;
 
   struct Queued {
     Entry entry;
-    std::optional<Future<StatusOr<RedisResult>>> first_page;  // of a hash
+    backup::Pending<CollectionStart> start;  // of a collection
   };
 
   bool is_json() const { return arguments_.format == RecordFormat::kJson; }
@@ -121,92 +113,121 @@ class Exporter {
     return context_.Report(what, ExplainOldRelease(why));
   }
 
+  RedisOptions redis_options() const {
+    return {.level = level(), .snapshot_token = scans_.back().snapshot_token()};
+  }
+
   Status CopyAll() {
-    for (auto& entry : scan_) {
+    // The snapshot outlasts a scan, for the collections of its last page and for other databases.
+    ScanOptions options{
+        .level = level(), .snapshot = arguments_.snapshot, .keep_snapshot = arguments_.snapshot};
+    Status copied = CopyDatabase(arguments_.database.value_or(0), options);
+    if (!copied.ok() || arguments_.database.has_value()) return copied;
+    options.page_token = scans_.back().snapshot_token();
+    StatusOr<std::set<uint32_t>> others =
+        context_.databases().FindOthers(arguments_.range, options);
+    if (!others.ok()) return others.status();
+    other_databases_ = *std::move(others);
+    for (const uint32_t database : other_databases_) {
+      if (copied.ok() && is_json()) copied = CopyDatabase(database, options);
+    }
+    return copied;
+  }
+
+  Status CopyDatabase(uint32_t database, const ScanOptions& options) {
+    const StatusOr<KvClient*> client = context_.databases().Get(database);
+    if (!client.ok()) return client.status();
+    client_ = *client;
+    writer_.set_database(database);
+    for (auto& entry : scans_.emplace_back(*client_, arguments_.range, options)) {
       if (!entry.ok()) return entry.status();
-      if (entry->is_leased) {
-        leased_.Add(entry->key);
-        continue;
-      }
-      if (entry->is_hash && (!is_json() || arguments_.without_hashes)) {
-        hashes_.Add(entry->key);
-        continue;
-      }
       const bool is_large = entry->value.size() > kReadAheadValueBytes;
-      Queued& queued = queue_.emplace_back(Queued{*std::move(entry), std::nullopt});
-      if (queued.entry.is_hash) queued.first_page = ReadPage(queued.entry, "0");
+      if (auto queued = Prepare(*std::move(entry))) queue_.push_back(*std::move(queued));
       if (Status failed = WriteQueue(is_large ? 0 : kReadAheadKeys); !failed.ok()) return failed;
     }
     return WriteQueue(0);
   }
 
-  // Leaves at most `most` keys in the queue, and only if the first of them is a hash.
+  // Returns nullopt for a key that is left out.
+  std::optional<Queued> Prepare(Entry entry) {
+    if (entry.is_leased || (entry.is_hash && (!is_json() || arguments_.only_strings))) {
+      (entry.is_leased ? leased_ : collections_).Add(entry.key);
+      return std::nullopt;
+    }
+    Queued queued{.entry = std::move(entry)};
+    if (queued.entry.is_hash)
+      queued.start = PeekCollection(*client_, queued.entry, redis_options());
+    return queued;
+  }
+
+  // Leaves at most `most` keys in the queue, and only if the first of them is a collection.
   Status WriteQueue(size_t most) {
     while (!queue_.empty() && (queue_.size() > most || !queue_.front().entry.is_hash)) {
       Queued next = std::move(queue_.front());
       queue_.pop_front();
-      const Entry& entry = next.entry;
-      if (entry.expire_time_ms != 0 && !is_json()) deadlines_.Add(entry.key);
-      Status written = entry.is_hash
-                           ? WriteHash(entry, next.first_page->get())
-                           : Write(writer_.Add(entry.key, entry.value, entry.expire_time_ms));
-      if (!written.ok()) return written;
+      if (Status failed = WriteKey(next, kRereadsMax); !failed.ok()) return failed;
     }
     return Status();
   }
 
-  // Without a snapshot the key may have changed since the scan saw it, so this also reads its TTL
-  // and string value.
-  Future<StatusOr<RedisResult>> ReadPage(const Entry& hash, const std::string& cursor) {
-    const std::string& key = hash.key;
-    RedisCall call{.read_only = true};
-    call.commands.push_back({"hscan", key, cursor, "count", "5000"});
-    call.commands.push_back({"pexpiretime", key});
-    call.commands.push_back({"get", key});
-    return client_.RedisAsync(std::move(call),
-                              {.level = level(), .snapshot_token = scan_.snapshot_token()});
-  }
-
-  Status WriteHash(const Entry& hash, StatusOr<RedisResult> page) {
-    const std::string& key = hash.key;
-    uint64_t expire_time_ms = 0;
-    for (uint64_t number = 1;; ++number) {
-      // Exports keep working during an upgrade, as they did before it.
-      if (number == 1 && page.status().reason() == "UNSUPPORTED") {
-        unreadable_hashes_.Add(key);
-        return Status();
-      }
-      if (!page.ok()) return page.status();
-      const std::vector<std::string>& replies = page->replies;
-      if (replies.size() != 3 || replies[0].starts_with("-ERR")) {
-        return Status(StatusCode::kInternal,
-                      "a field of the hash " + Quoted(key) + " is too large");
-      }
-      if (number == 1) {
-        const std::string_view time = replies[1];
-        expire_time_ms = ParseNumber<uint64_t>(time.substr(1, time.size() - 3)).value_or(0);
-        const std::vector<std::string> value = StringsIn(replies[2]);
-        if (!value.empty()) return Write(writer_.Add(key, value.front(), expire_time_ms));
-      } else if (replies[0].starts_with('-') || replies[1] == ":-2\r\n") {
-        // A last part would make the fields so far pass for the whole hash.
-        return Status(StatusCode::kAborted,
-                      "the large hash " + Quoted(key) +
-                          " was deleted or replaced while it was exported; run the export again");
-      }
-      // These are the next cursor, and then names and values.
-      std::vector<std::string> strings = StringsIn(replies[0]);
-      HashPart part{.number = number, .has_more = !strings.empty() && strings.front() != "0"};
-      for (size_t i = 1; i + 1 < strings.size(); i += 2) {
-        part.fields.emplace_back(std::move(strings[i]), std::move(strings[i + 1]));
-      }
-      if (number == 1 && part.fields.empty()) return Status();  // it has been deleted
-      Status written = Write(writer_.Add(key, part, expire_time_ms));
-      if (!written.ok() || !part.has_more) return written;
-      page = ReadPage(hash, strings.front()).get();
+  Status WriteKey(Queued& queued, int rereads) {
+    const Entry& entry = queued.entry;
+    if (entry.expire_time_ms != 0 && !is_json()) deadlines_.Add(entry.key);
+    if (!entry.is_hash) return Write(writer_.Add(entry.key, entry.value, entry.expire_time_ms));
+    const uint64_t records_before = progress_.records();
+    const absl::Status written = WriteCollection(entry, queued.start());
+    if (written != backup::CollectionReplaced()) return written.ok() ? Status() : FromAbsl(written);
+    // A last part would make the elements so far pass for the whole collection.
+    if (progress_.records() != records_before || rereads == 0 || arguments_.snapshot) {
+      return Status(StatusCode::kAborted, "the " + TypeNameOf(entry) + " " + Quoted(entry.key) +
+                                              " was deleted or replaced while it was exported; run "
+                                              "the export again, or add --snapshot");
     }
+    // The key has changed since the scan saw it.
+    const StatusOr<GetResult> current = client_->Get(entry.key, {.level = level()});
+    if (!current.ok()) return IsNotFound(current.status()) ? Status() : current.status();
+    std::optional<Queued> again = Prepare(static_cast<const Entry&>(*current));
+    return again.has_value() ? WriteKey(*again, rereads - 1) : Status();
   }
 
-  // The scan stands still during a large hash, and a slow output may take minutes for one record.
+  absl::Status WriteCollection(const Entry& entry, absl::StatusOr<CollectionStart> start) {
+    // Exports keep working during an upgrade, as they did before it.
+    if (FromAbsl(start.status()).reason() == "UNSUPPORTED" &&
+        entry.value_type == ValueType::kHash) {
+      unreadable_hashes_.Add(entry.key);
+      return absl::OkStatus();
+    }
+    if (absl::IsNotFound(start.status()) && !IsFromCluster(start.status())) return absl::OkStatus();
+    FLOTILLA_RETURN_IF_ERROR(start.status());
+    CollectionPart part{.type = static_cast<kv::ValueType>(entry.value_type), .has_more = true};
+    size_t bytes = 0;
+    const auto write_part = [&] {
+      return ToAbsl(Write(writer_.Add(entry.key, part, start->expire_time_ms)));
+    };
+    const auto add = [&](backup::Element element) {
+      if (bytes >= backup::kCollectionPartBytes) {
+        FLOTILLA_RETURN_IF_ERROR(write_part());
+        part.elements.clear();
+        ++part.number;
+        bytes = 0;
+      }
+      bytes += backup::ElementBytes(element);
+      part.elements.push_back(std::move(element));
+      return absl::OkStatus();
+    };
+    if (start->page.is_last) {
+      for (backup::Element& element : start->page.elements)
+        FLOTILLA_RETURN_IF_ERROR(add(std::move(element)));
+    } else {
+      FLOTILLA_RETURN_IF_ERROR(
+          ReadCollection(*client_, entry.key, part.type, redis_options(), add));
+    }
+    part.has_more = false;
+    return write_part();
+  }
+
+  // The scan stands still during a large collection, and a slow output may take minutes for one
+  // record.
   Status Write(std::string_view text) {
     for (std::string_view rest = text; !rest.empty();) {
       // A terminal would show the halves of a UTF-8 character as escapes.
@@ -215,21 +236,23 @@ class Exporter {
       is_unwritable_ = !output_.write(rest.substr(0, size));
       rest.remove_prefix(size);
       if (is_unwritable_) return Unwritable();
-      scan_.KeepSnapshotAlive();
+      scans_.back().KeepSnapshotAlive();
     }
     progress_.Add(text.size());
     return Status();
   }
 
   Context& context_;
-  KvClient& client_;
   const ExportArguments& arguments_;
   const Output& output_;
-  ScanRange scan_;
+  KvClient* client_ = nullptr;  // of the current database
+  // The last is current. Destroying an earlier one would close the snapshot that they share.
+  std::deque<ScanRange> scans_;
+  std::set<uint32_t> other_databases_;
   Progress progress_;
   RecordWriter writer_;
   std::deque<Queued> queue_;
-  Loss hashes_;
+  Loss collections_;
   Loss unreadable_hashes_;
   Loss leased_;
   Loss deadlines_;
@@ -237,9 +260,8 @@ class Exporter {
 };
 
 ExitCode Export(Context& context, const ExportArguments& arguments, const Output& output) {
-  KvClient* client = context.Connect();
-  if (client == nullptr) return kExitUsage;
-  return Exporter(context, *client, arguments, output).Run();
+  if (context.Connect() == nullptr) return kExitUsage;
+  return Exporter(context, arguments, output).Run();
 }
 
 ExitCode ExportToStandardOutput(Context& context, const ExportArguments& arguments) {

@@ -9,6 +9,7 @@
 
 #include "cli/commands/import_window.h"
 #include "cli/commands/transfer_commands.h"
+#include "cli/records/collection_check.h"
 #include "cli/records/foreign_data.h"
 #include "cli/records/input_form.h"
 
@@ -27,9 +28,9 @@ constexpr const char* kBase64Note =
 std::optional<Flaw> CheckLimits(const Record& record) {
   if (record.key.empty()) return Flaw{record.line, "the key is empty", "fix the line or remove it"};
   size_t longest = record.value.size();
-  if (record.hash.has_value()) {
-    for (const auto& [name, value] : record.hash->fields) {
-      longest = std::max({longest, name.size(), value.size()});
+  if (record.collection.has_value()) {
+    for (const backup::Element& element : record.collection->elements) {
+      for (const std::string& word : element) longest = std::max(longest, word.size());
     }
   }
   if (record.key.size() <= kMaxKeyBytes && longest <= kMaxValueBytes) return std::nullopt;
@@ -38,43 +39,19 @@ std::optional<Flaw> CheckLimits(const Record& record) {
 
 Row RecordRow(const Record& record) {
   Row row = {{"key", record.key, Field::Use::kKey}, {"value", record.value, Field::Use::kValue}};
-  if (record.hash.has_value()) {
+  if (record.collection.has_value()) {
     row.back().value = nullptr;
-    row.push_back({"hash_fields", uint64_t{record.hash->fields.size()}, Field::Use::kDetail});
+    const CollectionPart& part = *record.collection;
+    row.push_back({part.type == kv::ValueType::kHash ? "hash_fields" : "elements",
+                   uint64_t{part.elements.size()}, Field::Use::kDetail});
+    row.push_back({"value_type", std::string(kv::RedisName(part.type)), Field::Use::kDetail});
   }
   if (record.expire_time_ms != 0)
     row.push_back({kExpiryField, record.expire_time_ms, Field::Use::kDetail});
+  if (record.database != 0)
+    row.push_back({kDatabaseField, uint64_t{record.database}, Field::Use::kDetail});
   return row;
 }
-
-// Checks that the parts of each hash are consecutive and complete, so that none is stored in part.
-class HashSequence {
- public:
-  // Gives a record that is out of place a flaw.
-  void Check(Record& record) {
-    const bool continues = next_part_ > 1 && record.key == key_;
-    const uint64_t part = record.hash.has_value() ? record.hash->number : 1;
-    if (!record.flaw.has_value() &&
-        (next_part_ > 1 ? !continues || part != next_part_ : part > 1)) {
-      record.flaw = next_part_ > 1 ? MissingPart(record.line, key_, next_part_)
-                                   : MissingPart(record.line, record.key, 1);
-    }
-    next_part_ = record.hash.has_value() && record.hash->has_more ? part + 1 : 1;
-    if (next_part_ > 1) key_ = record.key;
-  }
-  std::optional<Flaw> CheckEnd() const {
-    return next_part_ > 1 ? std::optional(MissingPart(0, key_, next_part_)) : std::nullopt;
-  }
-
- private:
-  static Flaw MissingPart(uint64_t line, const std::string& key, uint64_t part) {
-    return {line, "part " + std::to_string(part) + " of the hash " + Quoted(key) + " is missing",
-            "keep all lines of a hash together and in order, or remove them all"};
-  }
-
-  std::string key_;
-  uint64_t next_part_ = 1;
-};
 
 // Reads the input once to find what is ambiguous, and once more to store it.
 class Importer {
@@ -103,7 +80,7 @@ class Importer {
     TextReader text(form_.source(), pass);
     const std::unique_ptr<RecordReader> reader = form_.NewReader(text);
     uint64_t records = 0;
-    HashSequence hashes;
+    CollectionCheck collections;
     bool all_base64 = !arguments_.input.chooses_columns();
     for (Record record; reader->Read(record);) {
       // A slow pipe's first record may come after the preview.
@@ -112,7 +89,7 @@ class Importer {
       }
       all_base64 = all_base64 && LooksLikeBase64(record);
       if (++records <= arguments_.input.skip) continue;
-      hashes.Check(record);
+      collections.Check(record);
       if (!take(record)) return std::nullopt;
     }
     if (pass == ByteSource::Pass::kPreview) {
@@ -124,8 +101,8 @@ class Importer {
     if (records == 0) notes_.insert("the input holds no records");
     if (records > 0 && all_base64 && reader->marks().begins == 0) notes_.insert(kBase64Note);
     std::optional<Flaw> flaw = CheckCount(reader->marks(), records);
-    // The preview lets this pass, so that --partial stores the records before the hash.
-    if (!flaw.has_value() && pass == ByteSource::Pass::kFinal) flaw = hashes.CheckEnd();
+    // The preview lets this pass, so that --partial stores the records before the collection.
+    if (!flaw.has_value() && pass == ByteSource::Pass::kFinal) flaw = collections.CheckEnd();
     return flaw;
   }
 
@@ -192,7 +169,7 @@ class Importer {
 
   ExitCode Store() {
     Progress progress(context_.environment(), "import", bytes_.size());
-    ImportWindow window(context_.environment(), *context_.Connect(), arguments_.in_flight,
+    ImportWindow window(context_.environment(), context_.databases(), arguments_.in_flight,
                         context_.TimeoutOr(kImportTimeout), progress);
     std::optional<Flaw> malformed;
     const std::optional<Flaw> flaw = ReadAll(ByteSource::Pass::kFinal, [&](Record& record) {

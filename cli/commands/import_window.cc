@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/status_macros.h"
+
 namespace flotilla::cli {
 
 namespace {
@@ -20,20 +22,25 @@ std::optional<std::chrono::milliseconds> TtlOf(const Record& record,
   return end > now ? std::optional(end - now) : std::nullopt;
 }
 
-ImportWindow::ImportWindow(const Environment& environment, KvClient& client, size_t size,
+ImportWindow::ImportWindow(const Environment& environment, DatabaseClients& clients, size_t size,
                            std::chrono::milliseconds timeout, Progress& progress)
     : environment_(environment),
-      client_(client),
-      hashes_(client, timeout, /*overwrite=*/true),
+      clients_(clients),
+      writers_(clients, timeout, /*overwrite=*/true),
       size_(size),
       timeout_(timeout),
       progress_(progress) {}
 
 Status ImportWindow::Add(Record record) {
   input_bytes_ += record.input_bytes;
-  const bool is_hash = record.hash.has_value();
-  if (is_hash) {
-    if (Status failed = AddFields(record); !failed.ok() || record.hash->has_more) return failed;
+  const bool is_collection = record.collection.has_value();
+  if (is_collection) {
+    if (const absl::Status added = AddElements(record); !added.ok()) {
+      // The records before this collection decide how many are stored.
+      if (AwaitAll().ok()) failed_ = FromAbsl(added);
+      return failed_;
+    }
+    if (record.collection->has_more) return Status();
   }
   // Two writes of one key in flight could be applied in either order.
   while (keys_.contains(record.key)) {
@@ -43,16 +50,16 @@ Status ImportWindow::Add(Record record) {
     if (Status failed = AwaitOldest(); !failed.ok()) return failed;
   }
   const size_t input_bytes = std::exchange(input_bytes_, 0);
-  const uint64_t records = is_hash ? record.hash->number : 1;
+  const uint64_t records = is_collection ? record.collection->number : 1;
   // The waits above come first, because they would lengthen the key's life.
   const std::optional<std::chrono::milliseconds> ttl = TtlOf(record, environment_);
   if (!ttl.has_value()) {
-    hashes_.writer().DiscardHash();
+    if (is_collection) writer_->DiscardCollection();
     (writes_.empty() ? expired_ : writes_.back().expired_behind) += records;
     return Status();
   }
   Pending& pending = writes_.emplace_back();
-  pending.bytes = is_hash ? input_bytes : record.key.size() + record.value.size();
+  pending.bytes = is_collection ? input_bytes : record.key.size() + record.value.size();
   bytes_ += pending.bytes;
   pending.input_bytes = input_bytes;
   pending.records = records;
@@ -61,34 +68,34 @@ Status ImportWindow::Add(Record record) {
   return Status();
 }
 
-Status ImportWindow::AddFields(Record& record) {
-  backup::KeyWriter& writer = hashes_.writer();
-  if (record.hash->number == 1) writer.BeginHash(record.key);
-  for (auto& [name, value] : record.hash->fields) {
-    const absl::Status added = writer.AddField(std::move(name), std::move(value));
-    if (added.ok()) continue;
-    // The records before this hash decide how many are stored.
-    if (AwaitAll().ok()) failed_ = FromAbsl(added);
-    return failed_;
+absl::Status ImportWindow::AddElements(Record& record) {
+  CollectionPart& part = *record.collection;
+  FLOTILLA_ASSIGN_OR_RETURN(writer_, writers_.Get(record.database));
+  if (part.number == 1) writer_->BeginCollection(record.key, part.type);
+  for (backup::Element& element : part.elements) {
+    FLOTILLA_RETURN_IF_ERROR(writer_->AddElement(std::move(element)));
   }
-  return Status();
+  return absl::OkStatus();
 }
 
 absl::AnyInvocable<Status()> ImportWindow::Send(Record record, std::chrono::milliseconds ttl) {
-  if (record.hash.has_value()) {
-    return
-        [hash = hashes_.writer().FinishHash(ttl)]() mutable { return FromAbsl(hash().status()); };
+  if (record.collection.has_value()) {
+    return [collection = writer_->FinishCollection(ttl)]() mutable {
+      return FromAbsl(collection().status());
+    };
   }
+  const StatusOr<KvClient*> client = clients_.Get(record.database);
+  if (!client.ok()) return [client] { return client.status(); };
   WriteOptions options;
   options.timeout = timeout_;
   options.ttl = ttl;
-  return [put = client_.PutAsync(std::move(record.key), std::move(record.value),
-                                 std::move(options))]() mutable { return put.get().status(); };
+  return [put = (*client)->PutAsync(std::move(record.key), std::move(record.value),
+                                    std::move(options))]() mutable { return put.get().status(); };
 }
 
 Status ImportWindow::Drain() {
   // After a failure the cluster may be out of reach, and the temporary key expires anyway.
-  if (AwaitAll().ok()) hashes_.writer().DiscardHash();
+  if (AwaitAll().ok() && writer_ != nullptr) writer_->DiscardCollection();
   return failed_;
 }
 

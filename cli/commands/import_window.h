@@ -26,13 +26,13 @@ std::optional<std::chrono::milliseconds> TtlOf(const Record& record,
 
 class ImportWindow {
  public:
-  ImportWindow(const Environment& environment, KvClient& client, size_t size,
+  ImportWindow(const Environment& environment, DatabaseClients& clients, size_t size,
                std::chrono::milliseconds timeout, Progress& progress);
 
-  // Returns the error of this record or an earlier one, if one is known by now. The parts of a hash
-  // must come in order. They count as stored together, once the whole hash is.
+  // Returns the error of this record or an earlier one, if one is known by now. The parts of a
+  // collection must come in order. They count as stored together, once the whole collection is.
   Status Add(Record record);
-  // Also discards a hash whose last part has not come.
+  // Also discards a collection whose last part has not come.
   Status Drain();
   // The expired records that were left out, up to the first write that is pending or has failed.
   uint64_t expired() const { return expired_; }
@@ -47,14 +47,15 @@ class ImportWindow {
     uint64_t expired_behind = 0;  // records between this write and the next
   };
 
-  Status AddFields(Record& record);
+  absl::Status AddElements(Record& record);
   absl::AnyInvocable<Status()> Send(Record record, std::chrono::milliseconds ttl);
   Status AwaitOldest();
   Status AwaitAll();
 
   const Environment& environment_;
-  KvClient& client_;
-  ClientKeyWriter hashes_;
+  DatabaseClients& clients_;
+  DatabaseWriters writers_;
+  backup::KeyWriter* writer_ = nullptr;  // of the latest collection
   const size_t size_;
   const std::chrono::milliseconds timeout_;
   Progress& progress_;

@@ -32,7 +32,8 @@ struct ExportArguments {
   KeyRange range;
   bool stale = false;
   bool snapshot = false;
-  bool without_hashes = false;
+  bool only_strings = false;
+  std::optional<uint32_t> database;  // none: all
 };
 ExitCode RunExport(Context& context, const ExportArguments& arguments);
 

@@ -12,6 +12,7 @@ namespace {
 
 constexpr Millis kPollWait{100};
 constexpr Millis kScanBetweenPolls{250};
+constexpr Millis kPauseBetweenScans{1000};
 // A copy's TTL starts when its write arrives, so it ends a little late. These are the deviations
 // that are left alone after a change, left alone in a scan, and not reported as differences.
 constexpr Millis kChangeTolerance{10};
@@ -54,7 +55,8 @@ Checkpoint Copier::checkpoint() const {
 CountsByReason Copier::CountSkipped() const {
   CountsByReason counts = skipped_.counts();
   for (const Omission& omission : sides_.source.omissions()) {
-    if (!omission.is_requested) counts[omission.reason] += omission.keys;
+    if (!omission.database.has_value() || *omission.database >= options_.first_skipped_database)
+      counts[omission.reason] += omission.keys;
   }
   return counts;
 }
@@ -64,6 +66,7 @@ absl::Status Copier::Step() {
   if (!sides_.source.subscribed()) return Subscribe();
   if (state_.phase == Phase::kCheckLoss) return Scan();
   if (changes_.has_value()) return ApplyChanges();
+  if (!sides_.source.reports_changes()) return RepeatScan();
   if (state_.phase == Phase::kScanned) return Poll();
   const MonoTime now = sides_.clock.Now();
   if (!scanning_since_.has_value()) scanning_since_ = now;
@@ -84,7 +87,10 @@ absl::Status Copier::Subscribe() {
   if (now.continuity == Continuity::kReplaced && !options_.force) {
     return RefuseSource("the source is another store than before, or was restored from a backup");
   }
-  if (std::exchange(state_.position, std::move(now.position)).empty()) return absl::OkStatus();
+  if (std::exchange(state_.position, std::move(now.position)).empty()) {
+    scan_began_ = sides_.clock.Now();
+    return absl::OkStatus();
+  }
   options_.on_note("changes may have been missed; comparing all keys");
   state_.must_scan_target = true;
   const bool may_have_lost =
@@ -111,13 +117,32 @@ absl::Status Copier::ApplyChanges() {
   // A scan can miss a key that changes or moves meanwhile, so the changes must reach its end.
   if (state_.phase == Phase::kScanned && changes_->complete_at >= phase_began_ &&
       changes_->complete_at > complete_at_) {
-    complete_at_ = changes_->complete_at;
-    const WallTime wall_now = sides_.clock.WallNow();
-    const WallTime time = wall_now - (sides_.clock.Now() - *complete_at_);
-    state_.complete_unix_ms = std::chrono::floor<Millis>(time.time_since_epoch()).count();
+    MarkComplete(*changes_->complete_at);
   }
   changes_.reset();
   scanning_since_.reset();
+  return absl::OkStatus();
+}
+
+void Copier::MarkComplete(MonoTime time) {
+  complete_at_ = time;
+  const WallTime wall_now = sides_.clock.WallNow();
+  const WallTime wall_time = wall_now - (sides_.clock.Now() - time);
+  state_.complete_unix_ms = std::chrono::floor<Millis>(wall_time.time_since_epoch()).count();
+}
+
+absl::Status Copier::RepeatScan() {
+  if (state_.phase != Phase::kScanned) return Scan();
+  if (scan_began_.has_value()) {
+    MarkComplete(*std::exchange(scan_began_, std::nullopt));
+    return absl::OkStatus();
+  }
+  if (sides_.clock.Now() - phase_began_ < kPauseBetweenScans)
+    return sides_.source.Poll(kPollWait).status();
+  scan_began_ = sides_.clock.Now();
+  skipped_before_ = skipped_.AllIfFew().value_or(ReasonsByKey());
+  state_.must_scan_target = true;
+  Enter(Phase::kScanSource);
   return absl::OkStatus();
 }
 
@@ -137,7 +162,11 @@ absl::Status Copier::FetchPage() {
   Store& store = state_.phase == Phase::kScanSource ? sides_.source : sides_.target;
   FLOTILLA_ASSIGN_OR_RETURN(KeyPage page, store.List(state_.cursor));
   DropExcluded(options_.excluded, page.keys);
-  if (state_.phase != Phase::kScanSource) {
+  // A key may have been absent just while the source was listed. If no change reports its return,
+  // only this scan finds that its copy is outdated.
+  const bool compares_all =
+      state_.phase == Phase::kScanTarget && options_.follow && !sides_.source.reports_changes();
+  if (state_.phase != Phase::kScanSource && !compares_all) {
     const size_t listed = page.keys.size();
     FLOTILLA_ASSIGN_OR_RETURN(page.keys, sides_.source.FindAbsent(page.keys));
     target_keys_ += listed;
@@ -190,7 +219,7 @@ absl::Status Copier::Advance(Batch& batch, Millis tolerance, bool is_scan) {
     const std::string& key = batch.keys[batch.done++];
     if (result.action == KeyResult::Action::kWritten) ++totals_.written;
     if (result.action == KeyResult::Action::kDeleted) ++totals_.deleted;
-    if (skipped_.Update(key, result.skipped, is_scan))
+    if (skipped_.Update(key, result.skipped, is_scan) && !skipped_before_.contains(key))
       options_.on_key("skipped", key, result.skipped);
     if (result.difference.empty()) continue;
     if (options_.allowed.create || unconfirmed_bytes_ > kPageBytes) {

@@ -41,6 +41,8 @@ struct CopierOptions {
   bool follow = false;
   bool force = false;  // accepts a source that has been replaced or has lost its keys
   Prefixes excluded{};
+  // The keys in the source's other databases count as skipped, from this database on.
+  uint32_t first_skipped_database = 0;
   // `finding` is "skipped" or "different".
   std::function<void(std::string_view finding, const std::string& key, const std::string& why)>
       on_key;
@@ -52,6 +54,11 @@ struct Totals {
   uint64_t written = 0;
   uint64_t deleted = 0;
   uint64_t different = 0;
+
+  Totals operator+(const Totals& other) const {
+    return {scanned + other.scanned, written + other.written, deleted + other.deleted,
+            different + other.different};
+  }
 };
 
 class Copier {
@@ -86,6 +93,8 @@ class Copier {
   absl::Status Subscribe();
   absl::Status Poll();
   absl::Status ApplyChanges();
+  void MarkComplete(MonoTime time);
+  absl::Status RepeatScan();
   absl::Status Scan();
   absl::Status FetchPage();
   absl::Status FinishPhase();
@@ -104,6 +113,10 @@ class Copier {
   std::optional<MonoTime> scanning_since_;  // without a look at the changes
   MonoTime phase_began_;
   std::optional<MonoTime> complete_at_;
+  // For a source that reports no changes: when the current scan of both sides began, and what the
+  // one before it has skipped.
+  std::optional<MonoTime> scan_began_;
+  ReasonsByKey skipped_before_;
   // What the current scan of the target has seen.
   uint64_t target_keys_ = 0;
   uint64_t absent_keys_ = 0;

@@ -67,38 +67,49 @@ class CopyRun {
       : context_(context),
         client_(target),
         arguments_(arguments),
-        target_(target, arguments.prefix, clock_),
         display_(context, arguments.verify) {}
 
   absl::StatusOr<ExitCode> Run(const SourceUrl& url) {
     FLOTILLA_ASSIGN_OR_RETURN(limits_, LimitsOfTarget(context_));
-    SourceOptions options{url, arguments_.prefix, context_.TimeoutOr(kSourceTimeout),
-                          limits_.max_value_bytes};
-    FLOTILLA_ASSIGN_OR_RETURN(source_, MakeSource(context_, std::move(options), clock_));
-    if (arguments_.follow) return Follow(url);
-    if (arguments_.remove) {
-      FLOTILLA_RETURN_IF_ERROR(
-          CheckMayDelete(client_, url.name, arguments_.prefix, arguments_.excluded));
-    }
-    return RunOnce();
+    FLOTILLA_RETURN_IF_ERROR(Open(url));
+    return arguments_.follow ? Follow(url) : RunOnce(url);
   }
 
  private:
+  // Prepares the copy of one database.
+  absl::Status Open(const SourceUrl& url) {
+    scope_ = {arguments_.database.value_or(url.database.value_or(0)), arguments_.prefix,
+              arguments_.excluded};
+    first_skipped_database_ = arguments_.follow ? 0 : kv::kDatabaseCount;
+    if (url.database.has_value()) first_skipped_database_ = UINT32_MAX;
+    const StatusOr<KvClient*> client = context_.databases().Get(scope_.database);
+    if (!client.ok()) return ClusterError(client.status());
+    data_ = *client;
+    target_.emplace(*data_, arguments_.prefix, clock_);
+    display_.BeginDatabase(scope_.database);
+    SourceOptions options{url, arguments_.prefix, context_.TimeoutOr(kSourceTimeout),
+                          limits_.max_value_bytes};
+    FLOTILLA_ASSIGN_OR_RETURN(source_, MakeSource(context_, std::move(options), clock_));
+    return absl::OkStatus();
+  }
+
   Copier MakeCopier(Allowed allowed, Checkpoint from, std::function<Millis()> time_left) {
     writer_.emplace(
-        client_, clock_,
+        *data_, clock_,
         TargetWriter::Options{allowed.overwrite, limits_.max_command_bytes, std::move(time_left)});
-    return Copier({*source_, target_, *writer_, clock_, limits_},
+    return Copier({*source_, *target_, *writer_, clock_, limits_},
                   {.allowed = allowed,
                    .follow = arguments_.follow,
                    .force = arguments_.force,
                    .excluded = arguments_.excluded,
+                   .first_skipped_database = first_skipped_database_,
                    .on_key = std::bind_front(&CopyDisplay::Key, &display_),
                    .on_note = std::bind_front(&CopyDisplay::Note, &display_)},
                   std::move(from));
   }
 
-  absl::StatusOr<ExitCode> RunOnce() {
+  absl::Status CopyOnce(const SourceUrl& url) {
+    if (arguments_.remove) FLOTILLA_RETURN_IF_ERROR(CheckMayDelete(client_, url.name, scope_));
     Copier copier = MakeCopier({!arguments_.verify, arguments_.overwrite, arguments_.remove},
                                {.must_scan_target = arguments_.verify || arguments_.remove},
                                [this] { return context_.TimeoutOr(kPatience); });
@@ -110,13 +121,48 @@ class CopyRun {
       context_.environment().pause(kRetryPause);
       FLOTILLA_RETURN_IF_ERROR(Retry([&] { return copier.Recheck(round == kRechecks); }));
     }
-    display_.Summarize(copier);
-    NoteOmissions(copier);
-    const bool differs = copier.totals().different != 0;
+    display_.Update(copier);
+    totals_ = totals_ + copier.totals();
+    has_skipped_ |= !copier.CountSkipped().empty();
+    return absl::OkStatus();
+  }
+
+  // Call it after the copy of database 0, during which the source has found the others.
+  absl::Status CopyOtherDatabases(const SourceUrl& url) {
+    std::set<uint32_t> only_in_target;
+    if (arguments_.verify || arguments_.remove) {
+      auto found = context_.databases().FindOthers(KeyRange::Prefix(arguments_.prefix));
+      if (!found.ok()) return ClusterError(found.status());
+      only_in_target = *std::move(found);
+    }
+    for (const Omission& omission : source_->omissions()) {
+      if (omission.database.value_or(UINT32_MAX) >= kv::kDatabaseCount) continue;
+      SourceUrl other = url;
+      other.database = omission.database;
+      absl::StrAppend(&other.name, "/", *other.database);
+      only_in_target.erase(*other.database);
+      FLOTILLA_RETURN_IF_ERROR(Open(other));
+      FLOTILLA_RETURN_IF_ERROR(Annotate(CopyOnce(other), omission.reason));
+    }
+    for (const uint32_t database : only_in_target) {
+      display_.Note(absl::StrCat("only the target has keys in database ", database,
+                                 "; to include them, end the URL with /", database));
+    }
+    return absl::OkStatus();
+  }
+
+  absl::StatusOr<ExitCode> RunOnce(const SourceUrl& url) {
+    FLOTILLA_RETURN_IF_ERROR(CopyOnce(url));
+    NoteOtherDatabases(url);
+    if (!url.database.has_value() && url.kind != SourceUrl::Kind::kEtcd)
+      FLOTILLA_RETURN_IF_ERROR(CopyOtherDatabases(url));
+    display_.Summarize();
+    NotePattern(totals_);
+    const bool differs = totals_.different != 0;
     if (differs && !arguments_.verify) {
       display_.Note("the different keys were left as they are; see --overwrite and --delete");
     }
-    const bool is_partial = !copier.CountSkipped().empty() && !arguments_.allow_skipped;
+    const bool is_partial = has_skipped_ && !arguments_.allow_skipped;
     if (is_partial) display_.Note("to accept that keys are skipped, add --allow-skipped");
     return differs || is_partial ? kExitNotFound : kExitOk;
   }
@@ -141,21 +187,23 @@ class CopyRun {
     const bool checks_address = url.kind == SourceUrl::Kind::kRedis && !arguments_.force;
     Follower follower(client_, clock_,
                       {.source = url.name,
+                       .database = scope_.database,
                        .prefix = arguments_.prefix,
                        .excluded = arguments_.excluded,
                        .endpoints = checks_address ? url.endpoints : std::vector<std::string>(),
                        .may_replace = arguments_.overwrite && arguments_.remove,
                        .allow_skipped = arguments_.allow_skipped,
                        .on_note = std::bind_front(&CopyDisplay::Note, &display_)});
-    FLOTILLA_ASSIGN_OR_RETURN(Checkpoint from, follower.Begin());
+    FLOTILLA_ASSIGN_OR_RETURN(Checkpoint from, follower.Begin(*data_));
     Copier copier =
         MakeCopier({true, true, true}, std::move(from), [&] { return follower.time_left(); });
-    const absl::Status followed = FollowUntilStopped(follower, copier);
+    const absl::Status followed = FollowUntilStopped(url, follower, copier);
     // An older checkpoint only costs the next copier some work.
     if (follower.is_established() && follower.time_left() > Millis(0))
       follower.Save(copier).IgnoreError();
     FLOTILLA_RETURN_IF_ERROR(followed);
-    display_.Summarize(copier);
+    display_.Update(copier);
+    display_.Summarize();
     display_.Note(follower.is_finished()
                       ? "the copy is finished"
                       : "the copy is not finished; the same command resumes it, and may then undo "
@@ -163,7 +211,7 @@ class CopyRun {
     return kExitOk;
   }
 
-  absl::Status FollowUntilStopped(Follower& follower, Copier& copier) {
+  absl::Status FollowUntilStopped(const SourceUrl& url, Follower& follower, Copier& copier) {
     CaughtSignals signals({SIGINT, SIGTERM}, CaughtSignals::Repeat::kHasUsualEffect);
     const MonoTime start = clock_.Now();
     bool has_caught_up = false;
@@ -177,9 +225,10 @@ class CopyRun {
         display_.Note(
             "caught up; before anything else writes these keys in the target, run flotilla copy "
             "--finish" +
+            (scope_.database == 0 ? "" : absl::StrCat(" --database ", scope_.database)) +
             (arguments_.prefix.empty() ? "" : " --prefix " + Quoted(arguments_.prefix)));
-
-        NoteOmissions(copier);
+        NotePattern(copier.totals());
+        NoteOtherDatabases(url);
       }
     }
     return absl::OkStatus();
@@ -192,15 +241,22 @@ class CopyRun {
         absl::StrCat(IsFromCluster(status) ? "the target: " : "", status.message(), "; retrying"));
   }
 
-  void NoteOmissions(const Copier& copier) {
-    if (copier.totals().scanned == 0 &&
-        arguments_.prefix.find_first_of("*?") != std::string::npos) {
+  void NotePattern(const Totals& totals) {
+    if (totals.scanned == 0 && arguments_.prefix.find_first_of("*?") != std::string::npos) {
       display_.Note("no key begins with " + Quoted(arguments_.prefix) +
                     "; a prefix is not a pattern");
     }
+  }
+
+  void NoteOtherDatabases(const SourceUrl& url) {
+    if (source_->has_unreadable_databases()) {
+      display_.Note("the Redis databases that the source's user may not read were not searched");
+    }
+    if (!url.database.has_value() && !arguments_.follow) return;
     for (const Omission& omission : source_->omissions()) {
-      if (!omission.is_requested) continue;
-      display_.Note("the source also has " + CountOf(omission.keys, "key") + " " + omission.reason);
+      if (!omission.database.has_value()) continue;
+      display_.Note("the source also has " + CountOf(omission.keys, "key") + " " + omission.reason +
+                    (arguments_.follow ? "; each database needs its own copier" : ""));
     }
   }
 
@@ -208,21 +264,47 @@ class CopyRun {
   KvClient& client_;
   const CopyArguments& arguments_;
   PosixClock clock_;
-  FlotillaStore target_;
+  CopyScope scope_;
+  KvClient* data_ = nullptr;  // works in the scope's database
+  std::optional<FlotillaStore> target_;
+  uint32_t first_skipped_database_ = 0;
   CopyDisplay display_;
   kv::Limits limits_;
   std::unique_ptr<Source> source_;
   std::optional<TargetWriter> writer_;
+  Totals totals_;  // of all databases
+  bool has_skipped_ = false;
   bool has_progressed_ = false;
   MonoTime next_retry_note_;
 };
+
+absl::StatusOr<SourceUrl> SourceOf(const CopyArguments& arguments) {
+  if (arguments.status || arguments.finish) return SourceUrl();
+  if (arguments.from.empty()) return absl::InvalidArgumentError("--from is required");
+  FLOTILLA_ASSIGN_OR_RETURN(SourceUrl url, ParseSourceUrl(arguments.from, arguments.credentials));
+  if (arguments.database.has_value() && !url.database.has_value() &&
+      url.kind != SourceUrl::Kind::kEtcd) {
+    return absl::InvalidArgumentError(
+        "with --database, the URL must end in the source's database, such as /0");
+  }
+  if (!arguments.database.has_value() && url.database >= kv::kDatabaseCount) {
+    return absl::InvalidArgumentError(
+        "the target has the databases 0 to 15; choose one with --database");
+  }
+  return url;
+}
 
 absl::StatusOr<ExitCode> Dispatch(Context& context, const CopyArguments& arguments,
                                   const SourceUrl& url) {
   KvClient* target = context.Connect();
   if (target == nullptr) return kExitUsage;
-  if (arguments.status) return ShowCopyStatus(context, *target, arguments);
-  if (arguments.finish) return FinishCopy(context, *target, arguments);
+  if (arguments.status || arguments.finish) {
+    // They need no source. If the copier's URL is repeated, its database still selects the copy.
+    CopyArguments chosen = arguments;
+    if (!chosen.database.has_value())
+      chosen.database = ParseNumber<uint32_t>(chosen.from.substr(chosen.from.rfind('/') + 1));
+    return (arguments.status ? ShowCopyStatus : FinishCopy)(context, *target, chosen);
+  }
   // OpenSSL's write to a closed connection would end the process.
   const absl::Cleanup restore = [former = std::signal(SIGPIPE, SIG_IGN)] {
     (void)std::signal(SIGPIPE, former);
@@ -233,14 +315,10 @@ absl::StatusOr<ExitCode> Dispatch(Context& context, const CopyArguments& argumen
 }  // namespace
 
 ExitCode RunCopy(Context& context, const CopyArguments& arguments) {
-  absl::StatusOr<SourceUrl> url = SourceUrl();
-  if (!arguments.status && !arguments.finish)
-    url = ParseSourceUrl(arguments.from, arguments.credentials);
+  const absl::StatusOr<SourceUrl> url = SourceOf(arguments);
   if (!url.ok()) {
-    return ReportUsageError(
-        context.environment().err,
-        arguments.from.empty() ? "--from is required" : StdView(url.status().message()),
-        "flotilla help copy");
+    return ReportUsageError(context.environment().err, StdView(url.status().message()),
+                            "flotilla help copy");
   }
   const absl::StatusOr<ExitCode> code = Dispatch(context, arguments, *url);
   return code.ok() ? *code : ReportCopyError(context, code.status());

@@ -2,6 +2,8 @@
 #ifndef FLOTILLA_CLI_COPY_COPY_COMMAND_H_
 #define FLOTILLA_CLI_COPY_COPY_COMMAND_H_
 
+#include <cstdint>
+#include <optional>
 #include <set>
 #include <string>
 
@@ -12,7 +14,8 @@ namespace flotilla::cli::copy {
 
 struct CopyArguments {
   std::string from;
-  Credentials credentials;  // for the source
+  Credentials credentials;           // for the source
+  std::optional<uint32_t> database;  // of the target
   std::string prefix;
   std::set<std::string> excluded;
   // At most one of these four is set.

@@ -97,10 +97,18 @@ void CopyDisplay::Redraw() {
 void CopyDisplay::Update(const Copier& copier) {
   MutexLock lock(mu_);
   context_.environment().out.flush();
-  totals_ = copier.totals();
+  totals_ = earlier_totals_ + copier.totals();
   phase_ = copier.phase();
   complete_unix_ms_ = copier.complete_unix_ms();
-  skipped_ = TotalOf(copier.CountSkipped());
+  skipped_ = copier.CountSkipped();
+  for (const auto& [why, count] : earlier_skipped_) skipped_[why] += count;
+}
+
+void CopyDisplay::BeginDatabase(uint32_t database) {
+  MutexLock lock(mu_);
+  database_ = database;
+  earlier_totals_ = totals_;
+  earlier_skipped_ = skipped_;
 }
 
 void CopyDisplay::Note(std::string_view text) {
@@ -116,8 +124,9 @@ void CopyDisplay::Key(std::string_view finding, const std::string& key, const st
   }
   MutexLock lock(mu_);
   line_.Clear();
-  MakeStreamPrinter(context_).Print(
-      {{"finding", std::string(finding)}, {"key", key}, {"reason", why}});
+  Row row = {{"finding", std::string(finding)}, {"key", key}, {"reason", why}};
+  if (database_ != 0) row.push_back({"database", uint64_t{database_}});
+  MakeStreamPrinter(context_).Print(row);
 }
 
 std::string CopyDisplay::DescribeTotals() const {
@@ -127,7 +136,7 @@ std::string CopyDisplay::DescribeTotals() const {
   if (totals_.deleted != 0) absl::StrAppend(&text, ", ", totals_.deleted, " deleted");
   if (only_compares_ || totals_.different != 0)
     absl::StrAppend(&text, ", ", totals_.different, " different");
-  if (skipped_ != 0) absl::StrAppend(&text, ", ", skipped_, " skipped");
+  if (!skipped_.empty()) absl::StrAppend(&text, ", ", TotalOf(skipped_), " skipped");
   return text;
 }
 
@@ -137,24 +146,22 @@ std::string CopyDisplay::DescribeProgress() const {
   const std::string lag = InSeconds(LagMs(context_.environment(), complete_unix_ms_));
   if (phase_ != Phase::kScanned) return activity + ": lag " + lag + ", " + DescribeTotals();
   return absl::StrCat(activity, ": lag ", lag, ", ", totals_.written, " written, ", totals_.deleted,
-                      " deleted, ", skipped_, " skipped");
+                      " deleted, ", TotalOf(skipped_), " skipped");
 }
 
-void CopyDisplay::Summarize(const Copier& copier) {
-  Update(copier);
+void CopyDisplay::Summarize() {
   Stop();
   MutexLock lock(mu_);
   Environment& environment = context_.environment();
   const int64_t elapsed_ms = std::chrono::ceil<Millis>(environment.now() - started_).count();
   environment.err << DescribeTotals() << ", " << InSeconds(elapsed_ms) << "\n";
-  if (skipped_ != 0)
-    environment.err << "note:  skipped: " << DescribeCounts(copier.CountSkipped()) << "\n";
+  if (!skipped_.empty()) environment.err << "note:  skipped: " << DescribeCounts(skipped_) << "\n";
   if (!context_.WantsJson()) return;
   context_.MakePrinter().Print({{"scanned", totals_.scanned},
                                 {"written", totals_.written},
                                 {"deleted", totals_.deleted},
                                 {"different", totals_.different},
-                                {"skipped", skipped_},
+                                {"skipped", TotalOf(skipped_)},
                                 {"elapsed_ms", elapsed_ms}});
 }
 

@@ -19,7 +19,7 @@ std::string_view ActivityOf(Phase phase, int64_t complete_unix_ms);
 // The time since then, and at least 0.
 int64_t LagMs(const Environment& environment, int64_t complete_unix_ms);
 uint64_t TotalOf(const CountsByReason& counts);
-// As in "2 attached to a lease, 1 of type list".
+// As in "2 attached to a lease, 1 in database 3".
 std::string DescribeCounts(const CountsByReason& counts);
 ExitCode ReportCopyError(Context& context, const absl::Status& status);
 
@@ -34,8 +34,10 @@ class CopyDisplay {
   void Update(const Copier& copier);
   void Note(std::string_view text);
   void Key(std::string_view finding, const std::string& key, const std::string& why);
-  // Ends the progress, and prints the totals.
-  void Summarize(const Copier& copier);
+  // Keeps the counts so far, and adds those of a new copier from now on.
+  void BeginDatabase(uint32_t database);
+  // Ends the progress, and prints the totals as of the last Update.
+  void Summarize();
 
  private:
   void Stop();
@@ -53,7 +55,10 @@ class CopyDisplay {
   Totals totals_ ABSL_GUARDED_BY(mu_);
   Phase phase_ ABSL_GUARDED_BY(mu_) = Phase::kScanSource;
   int64_t complete_unix_ms_ ABSL_GUARDED_BY(mu_) = 0;
-  uint64_t skipped_ ABSL_GUARDED_BY(mu_) = 0;
+  CountsByReason skipped_ ABSL_GUARDED_BY(mu_);
+  uint32_t database_ = 0;
+  Totals earlier_totals_;
+  CountsByReason earlier_skipped_;
   uint64_t keys_shown_ = 0;
   std::thread thread_;
 };

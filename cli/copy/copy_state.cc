@@ -38,12 +38,17 @@ absl::Status UnreadableState() {
       "use the release that began the copy, or see docs/migration.md#starting-over");
 }
 
+std::string StateKey(const char* role, const std::string& prefix, uint32_t database) {
+  return std::string(kStatePrefix) + role + (database == 0 ? "" : "@" + std::to_string(database)) +
+         "/" + prefix;
+}
+
 }  // namespace
 
-StateKeys::StateKeys(const std::string& prefix)
-    : state(std::string(kStatePrefix) + "state/" + prefix),
-      lock(std::string(kStatePrefix) + "lock/" + prefix),
-      request(std::string(kStatePrefix) + "finish/" + prefix) {}
+StateKeys::StateKeys(const std::string& prefix, uint32_t database)
+    : state(StateKey("state", prefix, database)),
+      lock(StateKey("lock", prefix, database)),
+      request(StateKey("finish", prefix, database)) {}
 
 std::string EncodeState(const CopyState& state) {
   const Checkpoint& checkpoint = state.checkpoint;

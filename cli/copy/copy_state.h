@@ -17,8 +17,9 @@ inline constexpr Millis kCopyLockTtl{5000};
 // The value of a request to finish, if it accepts that keys are left out.
 inline constexpr const char* kAllowSkipped = "allow-skipped";
 
+// They are always in database 0, because only that has locks.
 struct StateKeys {
-  explicit StateKeys(const std::string& prefix);
+  explicit StateKeys(const std::string& prefix, uint32_t database = 0);
 
   std::string state;
   std::string lock;     // the copier holds it

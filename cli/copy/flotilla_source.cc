@@ -1,6 +1,8 @@
 #include "cli/copy/flotilla_source.h"
 
 #include <algorithm>
+#include <set>
+#include <thread>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -8,6 +10,7 @@
 #include "backup/hint.h"
 #include "base/status_macros.h"
 #include "cli/copy/flotilla_store.h"
+#include "cli/io/database_clients.h"
 #include "client/shell/grpc_connection.h"
 #include "flotilla/client.h"
 #include "flotilla/v1/cluster_service.grpc.pb.h"
@@ -81,16 +84,17 @@ class FlotillaSource final : public Source {
 
   absl::StatusOr<KeyPage> List(const std::string& cursor) override {
     if (id_ == 0) FLOTILLA_RETURN_IF_ERROR(Connect());
+    if (cursor.empty()) FLOTILLA_RETURN_IF_ERROR(FindOmissions());
     return Confirm(store_->List(cursor));
   }
   absl::StatusOr<std::vector<Item>> Read(Keys keys) override { return Confirm(store_->Read(keys)); }
-  absl::StatusOr<FieldPage> ReadFields(const std::string& key, const std::string& cursor,
-                                       size_t count) override {
-    return Confirm(store_->ReadFields(key, cursor, count));
+  absl::Status ReadElements(const std::string& key, kv::ValueType type,
+                            const ElementVisitor& visit) override {
+    return Confirm(store_->ReadElements(key, type, visit));
   }
 
   absl::StatusOr<Subscribed> Subscribe(const std::string& position) override {
-    watcher_.reset();
+    Unsubscribe();
     FLOTILLA_RETURN_IF_ERROR(Connect());
     const bool is_same = position.starts_with(PositionStem());
     if (is_same) {
@@ -103,9 +107,20 @@ class FlotillaSource final : public Source {
     return Subscribed{is_other ? Continuity::kReplaced : Continuity::kMissed, collected_.position};
   }
 
-  bool subscribed() const override { return watcher_.has_value(); }
+  bool subscribed() const override { return is_subscribed_; }
+  // Only database 0 has watches.
+  bool reports_changes() const override { return own_database() == 0; }
+  std::vector<Omission> omissions() const override { return omissions_; }
+  bool has_unreadable_databases() const override {
+    return clients_.has_value() && clients_->has_denied();
+  }
 
   absl::StatusOr<Changes> Poll(Millis wait) override {
+    if (!reports_changes()) {
+      std::this_thread::sleep_for(wait);
+      return collected_;
+    }
+    FLOTILLA_RETURN_IF_ERROR(FindOmissions());
     // The client reads only a few batches ahead, so a backlog arrives piece by piece.
     constexpr Millis kBacklogWait{10};
     constexpr Millis kMaxBacklogTime{500};
@@ -116,7 +131,7 @@ class FlotillaSource final : public Source {
       const auto batch = watcher_->Next(kBacklogWait);
       if (!batch.has_value()) continue;
       if (!batch->ok()) {
-        watcher_.reset();
+        Unsubscribe();
         if (batch->status().reason() == reason::kCompacted) break;
         return AtSource(ClusterError(batch->status()));
       }
@@ -129,7 +144,11 @@ class FlotillaSource final : public Source {
   }
 
  private:
-  std::string PositionStem() const { return absl::StrCat("flotilla ", id_, " "); }
+  uint32_t own_database() const { return options_.url.database.value_or(0); }
+  std::string PositionStem() const {
+    return absl::StrCat("flotilla ", id_,
+                        own_database() == 0 ? "" : absl::StrCat("/", own_database()), " ");
+  }
 
   absl::Status Connect() {
     FLOTILLA_ASSIGN_OR_RETURN(const uint64_t id, ids_.Read());
@@ -139,28 +158,65 @@ class FlotillaSource final : public Source {
           "name the source in --from, and the target in --endpoints");
     }
     if (id == id_) return absl::OkStatus();
-    auto connected = Client::Connect(
-        ids_.endpoints(), {.timeout = options_.timeout, .credentials = options_.url.credentials});
+    DatabaseClients clients([this](uint32_t database) -> StatusOr<std::unique_ptr<KvClient>> {
+      auto client = Client::Connect(ids_.endpoints(), {.timeout = options_.timeout,
+                                                       .credentials = options_.url.credentials,
+                                                       .database = database});
+      if (!client.ok()) return client.status();
+      return std::unique_ptr<KvClient>(*std::move(client));
+    });
+    const StatusOr<KvClient*> connected = clients.Get(own_database());
     if (!connected.ok()) return AtSource(ClusterError(connected.status()));
-    client_ = *std::move(connected);
+    clients_ = std::move(clients);
+    client_ = *connected;
     store_.emplace(*client_, options_.prefix, clock_);
     id_ = id;
     return absl::OkStatus();
   }
 
   // The client moves on to a restored cluster without notice.
+  absl::Status Confirm(const absl::Status& read) {
+    FLOTILLA_ASSIGN_OR_RETURN(const uint64_t id, ids_.Read());
+    if (id == id_) return AtSource(read);
+    Unsubscribe();
+    return absl::DataLossError("another cluster has taken the source's place");
+  }
   template <typename T>
   absl::StatusOr<T> Confirm(absl::StatusOr<T> result) {
-    FLOTILLA_ASSIGN_OR_RETURN(const uint64_t id, ids_.Read());
-    if (id != id_) {
-      watcher_.reset();
-      return absl::DataLossError("another cluster has taken the source's place");
-    }
-    if (!result.ok()) return AtSource(result.status());
+    FLOTILLA_RETURN_IF_ERROR(Confirm(result.status()));
     return result;
   }
 
+  void Unsubscribe() {
+    is_subscribed_ = false;
+    watcher_.reset();
+  }
+
+  // Looks for keys in other databases, unless the user has chosen one.
+  absl::Status FindOmissions() {
+    if (options_.url.database.has_value() || clock_.Now() < next_search_) return absl::OkStatus();
+    const KeyRange range = KeyRange::Prefix(options_.prefix);
+    const StatusOr<std::set<uint32_t>> others = clients_->FindOthers(range);
+    if (!others.ok()) return AtSource(ClusterError(others.status()));
+    std::erase_if(omissions_,
+                  [&](const Omission& one) { return !others->contains(*one.database); });
+    for (const uint32_t database : *others) {
+      // Counting reads all keys, so it is done once.
+      if (std::ranges::count(omissions_, database, &Omission::database) != 0) continue;
+      const StatusOr<uint64_t> keys = (*clients_->Get(database))->Count(range);
+      if (!keys.ok()) return AtSource(ClusterError(keys.status()));
+      if (*keys != 0) omissions_.push_back(Omission::OfDatabase(database, *keys));
+    }
+    next_search_ = clock_.Now() + std::chrono::seconds(5);
+    return absl::OkStatus();
+  }
+
   Status StartWatch(std::string cursor) {
+    if (!reports_changes()) {
+      collected_ = {.position = PositionStem()};
+      is_subscribed_ = true;
+      return Status();
+    }
     const MonoTime now = clock_.Now();
     Watcher watcher =
         client_->Watch(KeyRange::Prefix(options_.prefix), {.cursor = std::move(cursor),
@@ -169,6 +225,7 @@ class FlotillaSource final : public Source {
     const StatusOr<WatchBatch> first = watcher.Next();
     if (!first.ok()) return first.status();
     watcher_ = std::move(watcher);
+    is_subscribed_ = true;
     collected_ = Changes();
     Collect(*first, now);
     return Status();
@@ -186,10 +243,14 @@ class FlotillaSource final : public Source {
   const Clock& clock_;
   ClusterIdReader ids_;
   uint64_t id_ = 0;  // of the cluster that client_ was made for
-  std::unique_ptr<Client> client_;
+  std::optional<DatabaseClients> clients_;
+  KvClient* client_ = nullptr;
   std::optional<FlotillaStore> store_;
   std::optional<Watcher> watcher_;
+  bool is_subscribed_ = false;
   Changes collected_;
+  std::vector<Omission> omissions_;
+  MonoTime next_search_;
 };
 
 }  // namespace

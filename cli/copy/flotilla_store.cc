@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "base/status_macros.h"
-#include "cli/copy/resp_reader.h"
 #include "cli/io/client_port.h"
+#include "cli/io/cluster_collections.h"
 #include "client/shell/request_rules.h"
 
 namespace flotilla::cli::copy {
@@ -13,26 +13,16 @@ namespace flotilla::cli::copy {
 namespace {
 
 constexpr size_t kFlotillaListKeys = 5000;
-constexpr size_t kFieldsAtOnce = 5000;
-// The size of a hash is unknown until it arrives.
-constexpr size_t kHashesAtOnce = 256;
-
-absl::StatusOr<std::vector<Reply>> ParseDetails(StatusOr<RedisResult> result) {
-  if (!result.ok()) return ClusterError(result.status());
-  std::vector<Reply> replies;
-  for (std::string& text : result->replies) {
-    FLOTILLA_ASSIGN_OR_RETURN(replies.emplace_back(), ParseReply(std::move(text)));
-  }
-  replies.resize(2);
-  return replies;
-}
+// The size of a collection is unknown until it arrives.
+constexpr size_t kCollectionsAtOnce = 256;
 
 }  // namespace
 
 absl::Status ClusterError(const Status& status) {
   // Repeating a write of a copy is harmless, so its outcome does not matter.
   if (!status.ok() &&
-      (status.outcome() != Outcome::kNotApplied || status.reason() == reason::kSessionUnknown)) {
+      (status.outcome() != Outcome::kNotApplied || status.reason() == reason::kSessionUnknown ||
+       status.reason() == reason::kSnapshotLost)) {
     return ToAbsl(Status(StatusCode::kUnavailable, status.message(), status.reason()));
   }
   return ToAbsl(ExplainOldRelease(status));
@@ -68,9 +58,11 @@ absl::StatusOr<BatchGetResult> FlotillaStore::GetLeading(Keys keys) {
 absl::StatusOr<std::vector<Item>> FlotillaStore::Read(Keys keys) {
   FLOTILLA_ASSIGN_OR_RETURN(BatchGetResult got, GetLeading(keys));
   std::vector<Item> items;
-  std::vector<std::pair<size_t, Future<StatusOr<RedisResult>>>> details;
+  items.reserve(got.entries.size());  // `details` refers to them
+  std::vector<std::pair<size_t, backup::Pending<bool>>> details;
   size_t bytes = 0;
-  for (size_t i = 0, hashes = 0; i < got.entries.size() && hashes < kHashesAtOnce; ++i) {
+  for (size_t i = 0, collections = 0; i < got.entries.size() && collections < kCollectionsAtOnce;
+       ++i) {
     std::optional<Entry>& entry = got.entries[i];
     Item& item = items.emplace_back();
     if (!entry.has_value()) continue;
@@ -79,62 +71,53 @@ absl::StatusOr<std::vector<Item>> FlotillaStore::Read(Keys keys) {
       item = Item::Unsupported(kLeasedReason);
       continue;
     }
-    item = {entry->is_hash ? Item::Kind::kHash : Item::Kind::kString, std::move(entry->value)};
-    if (entry->is_hash) ++hashes;
+    item = {entry->is_hash ? Item::Kind::kCollection : Item::Kind::kString, std::move(entry->value),
+            static_cast<kv::ValueType>(entry->value_type)};
+    if (entry->is_hash) ++collections;
     // The entry's own expiry time is by another machine's clock.
     if (entry->is_hash || entry->expire_time_ms != 0) {
-      details.emplace_back(i, AskDetails(keys[i], "", entry->is_hash ? kFieldsAtOnce : 0));
+      details.emplace_back(i, AskDetails(*entry, item));
     }
   }
-  for (auto& [index, future] : details) {
-    FLOTILLA_ASSIGN_OR_RETURN(const bool is_same, AddDetails(future.get(), items[index]));
-    if (items[index].kind == Item::Kind::kHash) bytes += items[index].ByteSize();
+  for (auto& [index, await] : details) {
+    FLOTILLA_ASSIGN_OR_RETURN(const bool is_same, await());
+    if (items[index].kind == Item::Kind::kCollection) bytes += items[index].ByteSize();
+    if (items[index].kind == Item::Kind::kLargeCollection) bytes += backup::kCollectionPartBytes;
     if (is_same && bytes < 4 * kPageBytes) continue;
     items.resize(is_same ? index + 1 : index);
     break;
   }
   const size_t bytes_each = bytes / std::max<size_t>(items.size(), 1);
-  read_keys_ = NextPageSize(read_keys_, read_keys_ * bytes_each, client::kMaxBatchGetKeys);
+  read_keys_ = backup::NextPageSize(read_keys_, read_keys_ * bytes_each, client::kMaxBatchGetKeys);
   return items;
 }
 
-Future<StatusOr<RedisResult>> FlotillaStore::AskDetails(const std::string& key,
-                                                        const std::string& cursor, size_t count) {
-  RedisCall call{.read_only = true};
-  call.commands.push_back({"pttl", key});
-  if (count != 0) {
-    call.commands.push_back(
-        {"hscan", key, cursor.empty() ? "0" : cursor, "count", std::to_string(count)});
+backup::Pending<bool> FlotillaStore::AskDetails(const Entry& entry, Item& item) {
+  using Result = absl::StatusOr<bool>;
+  if (entry.is_hash) {
+    return [this, &item, peek = PeekCollection(client_, entry, {})]() mutable -> Result {
+      absl::StatusOr<CollectionStart> start = peek();
+      if (IsFromCluster(start.status())) return ClusterError(FromAbsl(start.status()));
+      return start.ok() ? item.TakeFirstPage(std::move(start->page), clock_)
+                        : item.TakeFirstPage(start.status(), clock_);
+    };
   }
-  return client_.RedisAsync(std::move(call));
+  RedisCall call{.commands = {{"pttl", entry.key}}, .read_only = true};
+  return [this, &item, sent = client_.RedisAsync(std::move(call))]() mutable -> Result {
+    const StatusOr<RedisResult> result = sent.get();
+    if (!result.ok()) return ClusterError(result.status());
+    if (result->replies.empty()) return absl::InternalError("PTTL has no reply");
+    FLOTILLA_ASSIGN_OR_RETURN(const backup::Reply ttl, backup::ParseReply(result->replies[0]));
+    if (ttl.number == backup::kTtlOfAbsentKey) item = Item();
+    if (ttl.number >= 0) item.expiry = ExpiryAfter(clock_, ttl.number);
+    return !item.has_data() || item.expiry.has_value();
+  };
 }
 
-absl::StatusOr<bool> FlotillaStore::AddDetails(StatusOr<RedisResult> details, Item& item) const {
-  FLOTILLA_ASSIGN_OR_RETURN(std::vector<Reply> replies, ParseDetails(std::move(details)));
-  const int64_t ttl_ms = replies[0].number;
-  if (ttl_ms == kTtlOfAbsentKey) {
-    item = Item();
-    return true;
-  }
-  if (ttl_ms >= 0) item.expiry = ExpiryAfter(clock_, ttl_ms);
-  if (item.kind == Item::Kind::kString) return ttl_ms >= 0;
-  absl::StatusOr<FieldPage> page = ToFieldPage(replies[0], std::move(replies[1]));
-  if (absl::IsAborted(page.status())) return false;
-  FLOTILLA_RETURN_IF_ERROR(page.status());
-  if (page->cursor.empty()) {
-    item.fields = std::move(page->fields);
-  } else {
-    item.kind = Item::Kind::kLargeHash;
-  }
-  return true;
-}
-
-absl::StatusOr<FieldPage> FlotillaStore::ReadFields(const std::string& key,
-                                                    const std::string& cursor, size_t) {
-  // The cluster limits a page's bytes itself.
-  FLOTILLA_ASSIGN_OR_RETURN(std::vector<Reply> replies,
-                            ParseDetails(AskDetails(key, cursor, kFieldsAtOnce).get()));
-  return ToFieldPage(replies[0], std::move(replies[1]));
+absl::Status FlotillaStore::ReadElements(const std::string& key, kv::ValueType type,
+                                         const ElementVisitor& visit) {
+  const absl::Status read = ReadCollection(client_, key, type, {}, visit);
+  return IsFromCluster(read) ? ClusterError(FromAbsl(read)) : read;
 }
 
 }  // namespace flotilla::cli::copy

@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "backup/key_writer.h"
 #include "cli/copy/store.h"
 #include "flotilla/kv_client.h"
 
@@ -22,16 +23,14 @@ class FlotillaStore final : public Store {
 
   absl::StatusOr<KeyPage> List(const std::string& cursor) override;
   absl::StatusOr<std::vector<Item>> Read(Keys keys) override;
-  absl::StatusOr<FieldPage> ReadFields(const std::string& key, const std::string& cursor,
-                                       size_t count) override;
+  absl::Status ReadElements(const std::string& key, kv::ValueType type,
+                            const ElementVisitor& visit) override;
 
  private:
   absl::StatusOr<BatchGetResult> GetLeading(Keys keys);
-  // Requests the TTL, and unless `count` is 0 a page of fields.
-  Future<StatusOr<RedisResult>> AskDetails(const std::string& key, const std::string& cursor,
-                                           size_t count);
-  // Returns false if the key has changed its type or lost its TTL since it was read.
-  absl::StatusOr<bool> AddDetails(StatusOr<RedisResult> details, Item& item) const;
+  // Requests the TTL, and the first page of a collection. Awaiting them completes `item`, and
+  // returns false if the key has changed its type or lost its TTL since it was read.
+  backup::Pending<bool> AskDetails(const Entry& entry, Item& item);
 
   KvClient& client_;
   const KeyRange range_;

@@ -27,7 +27,7 @@ Follower::Follower(KvClient& target, const Clock& clock, Options options)
     : target_(target),
       clock_(clock),
       options_(std::move(options)),
-      keys_(options_.prefix),
+      keys_(options_.prefix, options_.database),
       run_(std::random_device()()) {}
 
 Follower::~Follower() {
@@ -35,7 +35,8 @@ Follower::~Follower() {
   if (lock_.has_value()) (void)lock_->Unlock({.timeout = Millis(1000)});
 }
 
-absl::StatusOr<Checkpoint> Follower::Begin() {
+absl::StatusOr<Checkpoint> Follower::Begin(KvClient& data) {
+  const CopyScope scope{options_.database, options_.prefix, options_.excluded};
   FLOTILLA_ASSIGN_OR_RETURN(StoredCopy stored, LoadCopy(target_, keys_));
   if (stored.is_running) options_.on_note("waiting for the lock of another copier");
   FLOTILLA_RETURN_IF_ERROR(Lock());
@@ -45,7 +46,7 @@ absl::StatusOr<Checkpoint> Follower::Begin() {
         "this copy is finished, and following again would undo the writes since then",
         "to begin a new copy, first delete the key " + Quoted(keys_.state));
   }
-  FLOTILLA_RETURN_IF_ERROR(CheckNoOverlap(target_, options_.prefix, options_.excluded));
+  FLOTILLA_RETURN_IF_ERROR(CheckNoOverlap(target_, scope));
   first_version_ = stored.version;
   is_established_ = stored.state.has_value();
   if (is_established_) {
@@ -53,9 +54,8 @@ absl::StatusOr<Checkpoint> Follower::Begin() {
     options_.on_note("resuming the copy from " + stored.state->source);
     return std::move(stored.state->checkpoint);
   }
-  FLOTILLA_RETURN_IF_ERROR(
-      CheckMayDelete(target_, options_.source, options_.prefix, options_.excluded));
-  FLOTILLA_ASSIGN_OR_RETURN(const std::string key, FirstKey());
+  FLOTILLA_RETURN_IF_ERROR(CheckMayDelete(target_, options_.source, scope));
+  FLOTILLA_ASSIGN_OR_RETURN(const std::string key, FirstKey(data));
   if (!key.empty() && !options_.may_replace) {
     return RefuseTarget("the target already has keys, such as " + Quoted(key) +
                             ", which --follow would overwrite or delete",
@@ -98,8 +98,8 @@ absl::Status Follower::CheckResumes(const CopyState& state) const {
                       "if the source has moved, add --force once");
 }
 
-absl::StatusOr<std::string> Follower::FirstKey() {
-  for (auto& entry : target_.Scan(KeyRange::Prefix(options_.prefix), {.keys_only = true})) {
+absl::StatusOr<std::string> Follower::FirstKey(KvClient& data) const {
+  for (auto& entry : data.Scan(KeyRange::Prefix(options_.prefix), {.keys_only = true})) {
     if (!entry.ok()) return ClusterError(entry.status());
     if (!IsExcluded(options_.excluded, entry->key)) return entry->key;
   }

@@ -18,7 +18,8 @@ namespace flotilla::cli::copy {
 class Follower {
  public:
   struct Options {
-    std::string source;  // its name
+    std::string source;     // its name
+    uint32_t database = 0;  // of the target
     std::string prefix;
     Prefixes excluded;
     // If there are any, the copy resumes only if its source had one of these addresses.
@@ -28,15 +29,16 @@ class Follower {
     std::function<void(std::string_view text)> on_note;
   };
 
-  // The references outlive the follower.
+  // The references outlive the follower. `target` works in database 0, where the state is.
   Follower(KvClient& target, const Clock& clock, Options options);
   ~Follower();
   Follower(const Follower&) = delete;
   Follower& operator=(const Follower&) = delete;
 
   // Takes the lock, and returns where to continue. kFailedPrecondition: the copy is finished, or
-  // the keys belong to another copier or to the target's users.
-  absl::StatusOr<Checkpoint> Begin();
+  // the keys belong to another copier or to the target's users. `data` works in the copy's
+  // database.
+  absl::StatusOr<Checkpoint> Begin(KvClient& data);
   // Runs one step of the copier. It may be repeated after an error, except kFailedPrecondition.
   absl::Status Step(Copier& copier);
   absl::Status Save(const Copier& copier);
@@ -51,7 +53,7 @@ class Follower {
   absl::Status Lock();
   absl::Status CheckResumes(const CopyState& state) const;
   // Returns "" if the target has none of the copy's keys.
-  absl::StatusOr<std::string> FirstKey();
+  absl::StatusOr<std::string> FirstKey(KvClient& data) const;
   // Fails if somebody else has changed the state, except to finish the copy.
   absl::StatusOr<StoredCopy> LoadOwn();
   bool HasCaughtUp(const Copier& copier) const;

@@ -6,15 +6,40 @@
 
 #include "absl/hash/hash.h"
 #include "base/status_macros.h"
+#include "kv/redis/collections/members.h"
 
 namespace flotilla::cli::copy {
 
 namespace {
 
 struct Measured {
-  uint64_t digest = 0;  // of a hash's fields, in any order
+  uint64_t digest = 0;  // of a collection's elements
   bool fits = true;
 };
+
+// The digest is the sum of these, because each store scans in its own order.
+uint64_t DigestOf(const Element& element, kv::ValueType type, uint64_t position) {
+  // The stores also print the same score differently.
+  if (type == kv::ValueType::kSortedSet)
+    return absl::HashOf(element[0], kv::redis::ParseScore(element[1]).value_or(0));
+  return absl::HashOf(element, type == kv::ValueType::kList ? position : 0);
+}
+
+bool Fits(const std::string& key, const Element& element, kv::ValueType type,
+          const kv::Limits& limits) {
+  size_t bytes = 0;
+  for (const std::string& word : element) {
+    if (word.size() > limits.max_value_bytes) return false;
+    bytes += word.size();
+  }
+  // An entry of a stream is stored as one value, with the length of each string.
+  if (type == kv::ValueType::kStream &&
+      bytes + 4 * element.size() > limits.max_value_bytes + backup::kSafeEntryBytes) {
+    return false;
+  }
+  // The commands that write a collection name its temporary key three times, and a TTL.
+  return 3 * key.size() + 128 + bytes <= limits.max_command_bytes;
+}
 
 absl::StatusOr<Measured> Measure(Store& store, const std::string& key, const Item& item,
                                  const kv::Limits& limits) {
@@ -24,15 +49,13 @@ absl::StatusOr<Measured> Measure(Store& store, const std::string& key, const Ite
                     key.size() + item.value.size() <= limits.max_command_bytes;
     return measured;
   }
-  // The commands that write a hash name its temporary key three times, and a TTL.
-  const size_t overhead = 3 * key.size() + 128;
-  const auto add = [&](const std::string& name, const std::string& value) {
-    measured.digest += absl::HashOf(name, value);
-    measured.fits &= std::max(name.size(), value.size()) <= limits.max_value_bytes &&
-                     overhead + name.size() + value.size() <= limits.max_command_bytes;
+  uint64_t position = 0;
+  const auto add = [&](const Element& element) {
+    measured.digest += DigestOf(element, item.type, position++);
+    measured.fits &= Fits(key, element, item.type, limits);
     return absl::OkStatus();
   };
-  FLOTILLA_RETURN_IF_ERROR(ForEachField(store, key, item, add));
+  FLOTILLA_RETURN_IF_ERROR(ForEachElement(store, key, item, add));
   return measured;
 }
 
@@ -67,7 +90,7 @@ absl::StatusOr<std::vector<KeyResult>> KeySync::Start(Keys keys, Millis toleranc
   for (const std::string& key : keys) {
     FLOTILLA_ASSIGN_OR_RETURN(Item wanted, source.Next());
     // Stopping discards the rest of the page, which a slow link would then send again and again.
-    const bool may_stop = source.is_between_pages() || wanted.kind == Item::Kind::kLargeHash;
+    const bool may_stop = source.is_between_pages() || wanted.kind == Item::Kind::kLargeCollection;
     KeyResult& result = results.emplace_back();
     if (IsValidKey(key)) {
       FLOTILLA_ASSIGN_OR_RETURN(const Item found, target.Next());
@@ -85,6 +108,7 @@ absl::StatusOr<KeyResult> KeySync::Sync(const std::string& key, Item wanted, con
   FLOTILLA_ASSIGN_OR_RETURN(std::string difference, Compare(key, wanted, found, tolerance));
   KeyResult result;
   if (wanted.kind == Item::Kind::kUnsupported) result.skipped = wanted.value;
+  if (wanted.has_consumer_groups) result.skipped = "copied without consumer groups";
   if (difference.empty()) return result;
   const bool may_write = found.kind == Item::Kind::kAbsent ? allowed_.create : allowed_.overwrite;
   const auto is_ending = [&](const Item& item) {
@@ -113,12 +137,13 @@ absl::StatusOr<std::string> KeySync::Compare(const std::string& key, Item& wante
   if (!wanted.has_data()) return found.has_data() ? "only in the target" : "";
   if (found.kind == Item::Kind::kAbsent) return "missing in the target";
   if (!found.has_data()) return "leased in the target";
-  if ((wanted.kind == Item::Kind::kString) != (found.kind == Item::Kind::kString)) return "type";
+  if (wanted.type != found.type) return "type";
   if (wanted.value != found.value) return "value";
   if (!ExpireTogether(wanted, found, tolerance)) return "TTL";
   FLOTILLA_ASSIGN_OR_RETURN(const Measured theirs,
                             Measure(sides_.target, key, found, sides_.limits));
-  return ours.digest == theirs.digest ? "" : "fields";
+  if (ours.digest == theirs.digest) return "";
+  return wanted.type == kv::ValueType::kHash ? "fields" : "elements";
 }
 
 }  // namespace flotilla::cli::copy

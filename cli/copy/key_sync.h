@@ -23,7 +23,7 @@ struct KeyResult {
   enum class Action : uint8_t { kNone, kWritten, kDeleted };
   Action action = Action::kNone;
   std::string difference{};  // how the sides still differ, if they do
-  std::string skipped{};     // why the key cannot be copied, if it cannot
+  std::string skipped{};     // why the key cannot be copied in full, if it cannot
 };
 
 // The references outlive their users.

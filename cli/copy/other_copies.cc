@@ -1,8 +1,10 @@
 #include "cli/copy/other_copies.h"
 
+#include <map>
 #include <utility>
 
 #include "backup/hint.h"
+#include "base/decimal.h"
 #include "base/status_macros.h"
 #include "cli/copy/flotilla_store.h"
 #include "cli/io/context.h"
@@ -11,57 +13,71 @@ namespace flotilla::cli::copy {
 
 namespace {
 
-bool Covers(const std::string& outer, const Prefixes& excluded, const std::string& inner) {
-  return inner.starts_with(outer) && !IsExcluded(excluded, inner);
+bool Covers(const CopyScope& outer, const CopyScope& inner) {
+  return inner.prefix.starts_with(outer.prefix) && !IsExcluded(outer.excluded, inner.prefix);
 }
 
-absl::Status RefuseOverlap(const std::string& why, const std::string& prefix,
-                           const std::string& other, const CopyState& state) {
+bool Overlap(const CopyScope& a, const CopyScope& b) {
+  return a.database == b.database && (Covers(a, b) || Covers(b, a));
+}
+
+absl::Status RefuseOverlap(const CopyScope& own, const ListedCopy& other) {
+  const std::string& prefix = other.scope.prefix;
+  const bool is_finished = other.state.is_finished;
   std::string hint = "choose another --prefix";
-  if (other.size() > prefix.size()) hint = "add --exclude " + Quoted(other);
-  if (other.size() < prefix.size())
-    hint = "finish that copy, or begin it again with --exclude " + Quoted(prefix);
-  return backup::WithHint(
-      absl::FailedPreconditionError(why + " copy of " +
-                                    (other.empty() ? "all keys" : Quoted(other)) + " from " +
-                                    state.source),
-      hint + "; to abandon that copy, run flotilla del " + Quoted(StateKeys(other).state));
+  if (prefix.size() > own.prefix.size()) hint = "add --exclude " + Quoted(prefix);
+  if (prefix.size() < own.prefix.size()) {
+    hint = is_finished ? "copy without --follow and --delete"
+                       : "begin that copy again with --exclude " + Quoted(own.prefix);
+  }
+  const std::string why = std::string("these keys overlap the ") +
+                          (is_finished ? "finished" : "unfinished") + " copy of " +
+                          (prefix.empty() ? "all keys" : Quoted(prefix)) + " from " +
+                          other.state.source + ", whose keys could be deleted";
+  return backup::WithHint(absl::FailedPreconditionError(why),
+                          hint + "; to abandon that copy, run flotilla del " +
+                              Quoted(StateKeys(prefix, own.database).state));
 }
 
 }  // namespace
 
-absl::StatusOr<std::map<std::string, CopyState>> ListCopies(KvClient& target) {
-  std::map<std::string, CopyState> copies;
+absl::StatusOr<std::vector<ListedCopy>> ListCopies(KvClient& target) {
+  std::map<std::pair<uint32_t, std::string>, ListedCopy> found;
   for (auto& entry : target.Scan(KeyRange::Prefix(kStatePrefix))) {
     if (!entry.ok()) return ClusterError(entry.status());
-    const std::string prefix = entry->key.substr(entry->key.find('/') + 1);
+    const size_t slash = entry->key.find('/');
+    const std::string role = entry->key.substr(0, slash);
+    const std::string prefix = entry->key.substr(slash + 1);
+    const uint32_t database = ParseNumber<uint32_t>(role.substr(role.find('@') + 1)).value_or(0);
+    ListedCopy& copy = found[{database, prefix}];
     // A state sorts after its lock, and so replaces it here.
-    copies[prefix] = DecodeState(entry->value).value_or(CopyState{.source = "another source"});
+    copy.state = DecodeState(entry->value).value_or(CopyState{.source = "another source"});
+    copy.scope = {database, prefix, copy.state.excluded};
+    copy.is_running |= entry->key == StateKeys(prefix, database).lock;
   }
+  std::vector<ListedCopy> copies;
+  copies.reserve(found.size());
+  for (auto& [name, copy] : found) copies.push_back(std::move(copy));
   return copies;
 }
 
-absl::Status CheckNoOverlap(KvClient& target, const std::string& prefix, const Prefixes& excluded) {
+absl::Status CheckNoOverlap(KvClient& target, const CopyScope& scope) {
   FLOTILLA_ASSIGN_OR_RETURN(const auto copies, ListCopies(target));
-  for (const auto& [other, state] : copies) {
-    if (other == prefix || state.is_finished) continue;
-    if (Covers(prefix, excluded, other) || Covers(other, state.excluded, prefix)) {
-      return RefuseOverlap("these keys overlap the unfinished", prefix, other, state);
-    }
+  for (const ListedCopy& other : copies) {
+    if (other.scope.prefix == scope.prefix || other.state.is_finished) continue;
+    if (Overlap(scope, other.scope)) return RefuseOverlap(scope, other);
   }
   return absl::OkStatus();
 }
 
-absl::Status CheckMayDelete(KvClient& target, const std::string& source, const std::string& prefix,
-                            const Prefixes& excluded) {
+absl::Status CheckMayDelete(KvClient& target, const std::string& source, const CopyScope& scope) {
   const auto copies = ListCopies(target);
   // A copy without --follow needs no permission on the states.
   if (absl::IsPermissionDenied(copies.status())) return absl::OkStatus();
   FLOTILLA_RETURN_IF_ERROR(copies.status());
-  for (const auto& [other, state] : *copies) {
-    if (state.update != 0 && state.source != source && Covers(prefix, excluded, other)) {
-      return RefuseOverlap("this would delete the keys of the", prefix, other, state);
-    }
+  for (const ListedCopy& other : *copies) {
+    if (other.state.update == 0 || other.state.source == source) continue;
+    if (Overlap(scope, other.scope)) return RefuseOverlap(scope, other);
   }
   return absl::OkStatus();
 }

@@ -165,8 +165,8 @@ absl::Status RedisConnection::Fill(std::string& buffer) {
   return absl::OkStatus();
 }
 
-absl::StatusOr<Reply> RedisConnection::Receive() {
-  absl::StatusOr<Reply> reply = reader_.Next();
+absl::StatusOr<Reply> RedisConnection::Receive(const RespReader::Sink& sink) {
+  absl::StatusOr<Reply> reply = reader_.Next(sink);
   if (!reply.ok()) return Annotate(reply.status(), "Redis at " + endpoint_);
   return reply;
 }

@@ -8,12 +8,14 @@
 #include <string_view>
 #include <vector>
 
-#include "cli/copy/resp_reader.h"
+#include "backup/resp_reader.h"
 #include "cli/copy/source_url.h"
 #include "openssl/types.h"
 
 namespace flotilla::cli::copy {
 
+using backup::Reply;
+using backup::RespReader;
 using RedisCommand = std::vector<std::string_view>;
 
 // Errors name the server.
@@ -29,7 +31,7 @@ class RedisConnection {
   void Queue(const RedisCommand& command);
   // Sends what is queued, and returns the next reply, which may be an error reply. The connection
   // is unusable after a failure.
-  absl::StatusOr<Reply> Receive();
+  absl::StatusOr<Reply> Receive(const RespReader::Sink& sink = nullptr);
   // Runs one command, and fails on an error reply.
   absl::StatusOr<Reply> Call(const RedisCommand& command);
   // Converts an error reply.

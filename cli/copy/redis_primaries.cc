@@ -87,7 +87,8 @@ absl::Status RedisPrimaries::Add(RedisMember member, const SourceOptions& option
   return absl::OkStatus();
 }
 
-absl::StatusOr<std::vector<Reply>> RedisPrimaries::Run(const std::vector<Request>& requests) {
+absl::StatusOr<std::vector<Reply>> RedisPrimaries::Run(const std::vector<Request>& requests,
+                                                       const RespReader::Sink& sink) {
   constexpr int kMaxRedirections = 100;
   std::vector<Route> routes;
   for (size_t i = 0; i < requests.size(); ++i) {
@@ -103,11 +104,13 @@ absl::StatusOr<std::vector<Reply>> RedisPrimaries::Run(const std::vector<Request
     for (const Route& route : std::exchange(routes, {})) {
       RedisConnection& connection = *nodes_[route.node].connection;
       Reply& reply = replies[route.request];
-      FLOTILLA_ASSIGN_OR_RETURN(reply, connection.Receive());
+      FLOTILLA_ASSIGN_OR_RETURN(reply, connection.Receive(sink));
       if (route.is_asking && !reply.is_error()) {
-        FLOTILLA_ASSIGN_OR_RETURN(reply, connection.Receive());
+        FLOTILLA_ASSIGN_OR_RETURN(reply, connection.Receive(sink));
       }
-      if (!reply.is_error() || reply.text.starts_with("WRONGTYPE")) continue;
+      if (!reply.is_error() || reply.text.starts_with("WRONGTYPE") ||
+          reply.text == "ERR no such key")
+        continue;
       FLOTILLA_ASSIGN_OR_RETURN(const Route next,
                                 Redirect(route, requests[route.request].key, reply));
       routes.push_back(next);

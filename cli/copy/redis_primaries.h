@@ -46,9 +46,10 @@ class RedisPrimaries {
   // Changes when a primary restarts, joins, leaves or is replaced.
   const std::string& run_ids() const { return run_ids_; }
 
-  // Runs the requests in pipelines, and follows redirections. Only WRONGTYPE is returned as a
-  // reply.
-  absl::StatusOr<std::vector<Reply>> Run(const std::vector<Request>& requests);
+  // Runs the requests in pipelines, and follows redirections. Only the errors for a wrong type and
+  // an absent key are returned as replies.
+  absl::StatusOr<std::vector<Reply>> Run(const std::vector<Request>& requests,
+                                         const RespReader::Sink& sink = nullptr);
   // Fails if the cluster has other primaries by now.
   absl::Status CheckMembers();
   // Whether a slot is moving, or has another owner than at the start.

@@ -17,8 +17,23 @@ namespace flotilla::cli::copy {
 namespace {
 
 constexpr size_t kRedisReadKeys = 1000;
-// A hash of up to this size in Redis's memory is read at once, and so atomically.
-constexpr size_t kSmallHashBytes = 256 << 10;
+// A collection of up to this size in Redis's memory is read with one command, and so atomically.
+constexpr size_t kSmallCollectionBytes = 256 << 10;
+
+Item ItemOfType(const std::string& name) {
+  using enum kv::ValueType;
+  if (name == "none") return Item();
+  if (name == "string") return {Item::Kind::kString};
+  for (const kv::ValueType type : {kHash, kList, kSet, kSortedSet, kStream}) {
+    if (name == kv::RedisName(type)) return {.kind = Item::Kind::kCollection, .type = type};
+  }
+  return Item::Unsupported("of type " + name);
+}
+
+// Nothing is known about the sizes of a large collection's elements.
+backup::CollectionReader ReaderOf(const std::string& key, kv::ValueType type, Item::Kind kind) {
+  return backup::CollectionReader(key, type, kind == Item::Kind::kCollection ? 20'000 : 1);
+}
 
 std::string PatternOf(std::string_view prefix) {
   std::string pattern;
@@ -54,13 +69,15 @@ class RedisSource final : public Source {
     return items;
   }
 
-  absl::StatusOr<FieldPage> ReadFields(const std::string& key, const std::string& cursor,
-                                       size_t count) override {
-    const std::string from = cursor.empty() ? "0" : cursor;
-    const std::string most = std::to_string(count);
-    const Requests requests = {{key, {"HSCAN", key, from, "COUNT", most}}, {key, {"PTTL", key}}};
-    FLOTILLA_ASSIGN_OR_RETURN(std::vector<Reply> replies, Run(requests));
-    return ToFieldPage(replies[1], std::move(replies[0]));
+  absl::Status ReadElements(const std::string& key, kv::ValueType type,
+                            const ElementVisitor& visit) override {
+    if (type == kv::ValueType::kList) return ReadList(key, visit);
+    const auto run = [&](const Commands& commands) {
+      Requests requests;
+      AddRequests(key, commands, requests);
+      return Run(requests);
+    };
+    return ReaderOf(key, type, Item::Kind::kLargeCollection).ReadRest(run, visit);
   }
 
   absl::StatusOr<std::vector<std::string>> FindAbsent(Keys keys) override {
@@ -100,6 +117,13 @@ class RedisSource final : public Source {
 
  private:
   using Requests = std::vector<RedisPrimaries::Request>;
+  using Commands = backup::CollectionReader::Commands;
+
+  // The requests refer to the strings of the arguments.
+  static void AddRequests(const std::string& key, const Commands& commands, Requests& requests) {
+    for (const auto& words : commands)
+      requests.push_back({key, RedisCommand(words.begin(), words.end())});
+  }
 
   absl::Status Connect() {
     if (primaries_.has_value()) return absl::OkStatus();
@@ -142,9 +166,21 @@ class RedisSource final : public Source {
     return result;
   }
 
-  absl::StatusOr<std::vector<Reply>> Run(const Requests& requests) {
+  absl::StatusOr<std::vector<Reply>> Run(const Requests& requests,
+                                         const RespReader::Sink& sink = nullptr) {
     FLOTILLA_RETURN_IF_ERROR(Connect());
-    return CloseOnError(primaries_->Run(requests));
+    return CloseOnError(primaries_->Run(requests, sink));
+  }
+
+  // Redis has no snapshots, so only a single command sees a list at one moment.
+  absl::Status ReadList(const std::string& key, const ElementVisitor& visit) {
+    std::optional<absl::Status> visited;
+    // After an error the rest is still received, because closing would end the subscription.
+    const auto take = [&](Reply element) {
+      if (!visited.has_value() || visited->ok()) visited = visit({std::move(element.text)});
+    };
+    FLOTILLA_RETURN_IF_ERROR(Run({{key, {"LRANGE", key, "0", "-1"}}}, take).status());
+    return visited.value_or(backup::CollectionReplaced());
   }
 
   // Checks the servers' roles, and notes what they hold besides the keys that can be listed.
@@ -198,8 +234,9 @@ class RedisSource final : public Source {
       found.push_back({"TTLs of hash fields", NumberAfter(line, "subexpiry=")});
       return;
     }
-    found.push_back({"in database " + std::string(line.substr(2, line.find(':') - 2)),
-                     NumberAfter(line, "keys="), options_.url.database.has_value()});
+    const auto database = ParseNumber<uint32_t>(line.substr(2, line.find(':') - 2));
+    if (database.has_value())
+      found.push_back(Omission::OfDatabase(*database, NumberAfter(line, "keys=")));
   }
 
   // The cursor is a node's index and that node's own cursor.
@@ -230,16 +267,8 @@ class RedisSource final : public Source {
     for (const std::string& key : keys) requests.push_back({key, {"TYPE", key}});
     FLOTILLA_ASSIGN_OR_RETURN(const std::vector<Reply> types, Run(requests));
     std::vector<Item> items;
-    for (const Reply& type : types) {
-      Item& item = items.emplace_back();
-      if (type.text == "string") {
-        item.kind = Item::Kind::kString;
-      } else if (type.text == "hash") {
-        item.kind = Item::Kind::kHash;
-      } else if (type.text != "none") {
-        item = Item::Unsupported("of type " + type.text);
-      }
-    }
+    items.reserve(types.size());
+    for (const Reply& type : types) items.push_back(ItemOfType(type.text));
     return items;
   }
 
@@ -249,7 +278,7 @@ class RedisSource final : public Source {
     for (size_t i = 0; i < items.size(); ++i) {
       const std::string& key = keys[i];
       if (items[i].kind == Item::Kind::kString) requests.push_back({key, {"STRLEN", key}});
-      if (items[i].kind == Item::Kind::kHash) {
+      if (items[i].kind == Item::Kind::kCollection) {
         requests.push_back({key, {"MEMORY", "USAGE", key, "SAMPLES", "5000"}});
       }
     }
@@ -261,8 +290,9 @@ class RedisSource final : public Source {
       const auto size = static_cast<size_t>(sizes[next++].number);
       if (item.kind == Item::Kind::kString && size > options_.max_value_bytes) {
         item = Item::Unsupported(kLargeValueReason);
-      } else if (item.kind == Item::Kind::kHash && size > kSmallHashBytes) {
-        item.kind = Item::Kind::kLargeHash;
+      } else if (item.kind == Item::Kind::kCollection && size > kSmallCollectionBytes) {
+        item.kind = Item::Kind::kLargeCollection;
+        bytes += kSmallCollectionBytes;
       } else {
         bytes += size;
       }
@@ -274,32 +304,40 @@ class RedisSource final : public Source {
   // Cuts the items before a key that has changed its type. It uses no MULTI, which a Redis at its
   // memory limit refuses. The TTL comes last, so a key that expires in between counts as absent.
   absl::Status Fetch(Keys keys, std::vector<Item>& items) {
+    std::vector<Commands> commands(items.size());
     Requests requests;
     for (size_t i = 0; i < items.size(); ++i) {
-      if (!items[i].has_data()) continue;
-      const char* of_hash = items[i].kind == Item::Kind::kHash ? "HGETALL" : "HLEN";
-      requests.push_back(
-          {keys[i], {items[i].kind == Item::Kind::kString ? "GET" : of_hash, keys[i]}});
-      requests.push_back({keys[i], {"PTTL", keys[i]}});
+      if (items[i].kind == Item::Kind::kString) {
+        requests.push_back({keys[i], {"GET", keys[i]}});
+        requests.push_back({keys[i], {"PTTL", keys[i]}});
+      } else if (items[i].has_data()) {
+        commands[i] = ReaderOf(keys[i], items[i].type, items[i].kind).NextCommands();
+        AddRequests(keys[i], commands[i], requests);
+      }
     }
     FLOTILLA_ASSIGN_OR_RETURN(std::vector<Reply> replies, Run(requests));
     for (size_t i = 0, next = 0; i < items.size(); ++i) {
-      Item& item = items[i];
-      if (!item.has_data()) continue;
-      Reply& content = replies[next++];
-      const int64_t ttl_ms = replies[next++].number;
-      if (content.is_error()) {
-        items.resize(i);
-      } else if (ttl_ms == kTtlOfAbsentKey || content.kind == Reply::Kind::kNull ||
-                 (item.kind == Item::Kind::kHash && content.elements.empty())) {
-        item = Item();
-      } else {
-        if (ttl_ms >= 0) item.expiry = ExpiryAfter(clock_, ttl_ms);
-        item.value.swap(content.text);
-        item.fields = ToFields(std::move(content));
-      }
+      if (!items[i].has_data()) continue;
+      const auto own =
+          std::span(replies).subspan(next, commands[i].empty() ? 2 : commands[i].size());
+      next += own.size();
+      FLOTILLA_ASSIGN_OR_RETURN(const bool is_same, TakeReplies(keys[i], own, items[i]));
+      if (!is_same) items.resize(i);
     }
     return absl::OkStatus();
+  }
+
+  // Returns false if the key has changed its type.
+  absl::StatusOr<bool> TakeReplies(const std::string& key, std::span<Reply> replies,
+                                   Item& item) const {
+    if (item.kind != Item::Kind::kString) {
+      return item.TakeFirstPage(ReaderOf(key, item.type, item.kind).TakeReplies(replies), clock_);
+    }
+    const int64_t ttl_ms = replies[1].number;
+    item.value = std::move(replies[0].text);
+    if (ttl_ms >= 0) item.expiry = ExpiryAfter(clock_, ttl_ms);
+    if (ttl_ms == backup::kTtlOfAbsentKey || replies[0].kind == Reply::Kind::kNull) item = Item();
+    return !replies[0].is_error();
   }
 
   // Redis limits the output buffer of a subscriber, so a stalled copier cannot fill its memory.

@@ -102,7 +102,7 @@ absl::StatusOr<SourceUrl> ParseSourceUrl(std::string_view text, Credentials give
   url.name = absl::StrCat(AbslView(scheme->text), absl::StrJoin(url.endpoints, ","));
   if (slash + 1 >= text.size()) return url;
   url.database = ParseNumber<uint32_t>(text.substr(slash + 1));
-  if (url.kind != SourceUrl::Kind::kRedis || !url.database.has_value()) {
+  if (url.kind == SourceUrl::Kind::kEtcd || !url.database.has_value()) {
     return absl::InvalidArgumentError(
         "the URL's path can only be the number of a Redis database; select keys with --prefix");
   }

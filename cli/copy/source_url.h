@@ -18,7 +18,7 @@ struct SourceUrl {
   enum class Kind : uint8_t { kEtcd, kRedis, kFlotilla };
   Kind kind = Kind::kEtcd;
   std::vector<std::string> endpoints;
-  std::optional<uint32_t> database;  // of Redis
+  std::optional<uint32_t> database;
   Credentials credentials;
   std::string name;  // the URL without its login, for messages
 };

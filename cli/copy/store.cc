@@ -8,9 +8,25 @@ namespace flotilla::cli::copy {
 
 size_t Item::ByteSize() const {
   size_t bytes = value.size();
-  for (const auto& field : fields)
-    bytes += sizeof(field) + field.first.size() + field.second.size();
+  for (const Element& element : elements) {
+    bytes += sizeof(Element) + element.size() * sizeof(std::string) + backup::ElementBytes(element);
+  }
   return bytes;
+}
+
+absl::StatusOr<bool> Item::TakeFirstPage(absl::StatusOr<backup::CollectionPage> page,
+                                         const Clock& clock) {
+  if (absl::IsAborted(page.status())) return false;
+  if (absl::IsNotFound(page.status())) {
+    *this = Item();
+    return true;
+  }
+  FLOTILLA_RETURN_IF_ERROR(page.status());
+  kind = page->is_last ? Kind::kCollection : Kind::kLargeCollection;
+  if (page->is_last) elements = std::move(page->elements);
+  if (page->ttl_ms >= 0) expiry = ExpiryAfter(clock, page->ttl_ms);
+  has_consumer_groups = page->has_consumer_groups;
+  return true;
 }
 
 bool IsExcluded(const Prefixes& excluded, const std::string& key) {
@@ -30,12 +46,8 @@ Millis TimeUntil(const Clock& clock, Expiry expiry) {
   return expiry - std::chrono::floor<Millis>(clock.Now());
 }
 
-size_t NextPageSize(size_t count, size_t bytes, size_t most) {
-  return std::clamp<size_t>(count * kPageBytes / std::max(bytes, kPageBytes / 4), 1, most);
-}
-
-absl::StatusOr<FieldPage> Store::ReadFields(const std::string&, const std::string&, size_t) {
-  return absl::UnimplementedError("this store has no hashes");
+absl::Status Store::ReadElements(const std::string&, kv::ValueType, const ElementVisitor&) {
+  return absl::UnimplementedError("this store has no collections");
 }
 
 absl::StatusOr<std::vector<std::string>> Store::FindAbsent(Keys keys) {
@@ -59,23 +71,15 @@ absl::StatusOr<Item> ItemReader::Next() {
   return std::move(page_[next_++]);
 }
 
-absl::Status ForEachField(Store& store, const std::string& key, const Item& hash,
-                          const FieldVisitor& visit) {
-  constexpr size_t kMaxFields = 2000;
-  for (const auto& [name, value] : hash.fields) FLOTILLA_RETURN_IF_ERROR(visit(name, value));
-  if (hash.kind != Item::Kind::kLargeHash) return absl::OkStatus();
-  FieldPage page;
-  size_t count = 2;
-  do {
-    FLOTILLA_ASSIGN_OR_RETURN(page, store.ReadFields(key, page.cursor, count));
-    size_t bytes = 0;
-    for (const auto& [name, value] : page.fields) {
-      bytes += name.size() + value.size();
-      FLOTILLA_RETURN_IF_ERROR(visit(name, value));
-    }
-    count = NextPageSize(count, bytes, kMaxFields);
-  } while (!page.cursor.empty());
-  return absl::OkStatus();
+absl::Status ForEachElement(Store& store, const std::string& key, const Item& item,
+                            const ElementVisitor& visit) {
+  for (const Element& element : item.elements) FLOTILLA_RETURN_IF_ERROR(visit(element));
+  if (item.kind != Item::Kind::kLargeCollection) return absl::OkStatus();
+  // The store would report the visitor's error as its own.
+  absl::Status visited;
+  const absl::Status read = store.ReadElements(
+      key, item.type, [&](Element element) { return visited = visit(std::move(element)); });
+  return visited.ok() ? read : visited;
 }
 
 }  // namespace flotilla::cli::copy

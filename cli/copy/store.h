@@ -17,6 +17,7 @@
 
 #include "absl/container/flat_hash_set.h"
 #include "absl/status/statusor.h"
+#include "backup/collection_reader.h"
 #include "base/clock.h"
 
 namespace flotilla::cli::copy {
@@ -24,50 +25,51 @@ namespace flotilla::cli::copy {
 using Millis = std::chrono::milliseconds;
 using Keys = std::span<const std::string>;
 using Prefixes = std::set<std::string>;
-using HashFields = std::vector<std::pair<std::string, std::string>>;
+using backup::Element;
+using backup::ElementVisitor;
 // On the copier's monotonic clock, so that no two wall clocks need to agree.
 using Expiry = std::chrono::time_point<MonoClockTag, Millis>;
 
 // The size that a page of keys, values or changes aims at.
-inline constexpr size_t kPageBytes = 2 << 20;
+inline constexpr size_t kPageBytes = backup::kReadPageBytes;
 // Copies keep their own state under this prefix. Such keys are neither copied nor compared.
 inline constexpr std::string_view kStatePrefix = "{flotilla-copy}";
 inline constexpr const char* kLeasedReason = "attached to a lease";
 inline constexpr const char* kLargeValueReason = "value too large";
 
-// What a key holds. A further data type needs a kind here, and a case wherever kHash has one.
+// What a key holds.
 struct Item {
   enum class Kind : uint8_t {
     kAbsent,
     kString,
-    kHash,
-    kLargeHash,    // its fields come from Store::ReadFields
-    kUnsupported,  // `value` says why it cannot be copied
+    kCollection,
+    kLargeCollection,  // its elements come from Store::ReadElements
+    kUnsupported,      // `value` says why it cannot be copied
   };
   Kind kind = Kind::kAbsent;
   std::string value{};
-  HashFields fields{};
+  kv::ValueType type = kv::ValueType::kString;
+  backup::Elements elements{};
   std::optional<Expiry> expiry{};
+  bool has_consumer_groups = false;
 
   static Item Unsupported(std::string why) { return {Kind::kUnsupported, std::move(why)}; }
   bool has_data() const { return kind != Kind::kAbsent && kind != Kind::kUnsupported; }
   size_t ByteSize() const;
+  // Completes the item of a collection with the result of reading its first page. Returns false if
+  // the key has changed its type.
+  absl::StatusOr<bool> TakeFirstPage(absl::StatusOr<backup::CollectionPage> page,
+                                     const Clock& clock);
 };
 
 // The keys under kStatePrefix are always excluded.
 bool IsExcluded(const Prefixes& excluded, const std::string& key);
 Expiry ExpiryAfter(const Clock& clock, int64_t ttl_ms);
 Millis TimeUntil(const Clock& clock, Expiry expiry);
-// How many elements to request next, after `count` of them took `bytes`.
-size_t NextPageSize(size_t count, size_t bytes, size_t most);
 
 // An empty cursor stands for the start in a request, and for the end in a result.
 struct KeyPage {
   std::vector<std::string> keys;
-  std::string cursor;
-};
-struct FieldPage {
-  HashFields fields;
   std::string cursor;
 };
 
@@ -81,9 +83,10 @@ class Store {
   // Returns the current items of as many leading keys as fit a page. That may be none, if the first
   // key changed during the read.
   virtual absl::StatusOr<std::vector<Item>> Read(Keys keys) = 0;
-  // Returns about `count` fields. kAborted: the key is no longer a hash.
-  virtual absl::StatusOr<FieldPage> ReadFields(const std::string& key, const std::string& cursor,
-                                               size_t count);
+  // Visits a list as it was at one moment, and of other types at least the elements that exist
+  // throughout, and never none. kAborted: the key no longer has this type.
+  virtual absl::Status ReadElements(const std::string& key, kv::ValueType type,
+                                    const ElementVisitor& visit);
   virtual absl::StatusOr<std::vector<std::string>> FindAbsent(Keys keys);
 };
 
@@ -102,10 +105,9 @@ class ItemReader {
   size_t next_ = 0;
 };
 
-using FieldVisitor = std::function<absl::Status(const std::string& name, const std::string& value)>;
-// Visits the fields of a hash of any size, until the first error.
-absl::Status ForEachField(Store& store, const std::string& key, const Item& hash,
-                          const FieldVisitor& visit);
+// Visits the elements of a collection of any size, until the first error.
+absl::Status ForEachElement(Store& store, const std::string& key, const Item& item,
+                            const ElementVisitor& visit);
 
 struct Changes {
   absl::flat_hash_set<std::string> keys;
@@ -137,7 +139,11 @@ struct Subscribed {
 struct Omission {
   std::string reason;
   uint64_t keys = 0;
-  bool is_requested = false;  // the user has chosen to leave it out
+  std::optional<uint32_t> database{};  // set if the keys are those of another database
+
+  static Omission OfDatabase(uint32_t database, uint64_t keys) {
+    return {"in database " + std::to_string(database), keys, database};
+  }
 };
 
 // If another store takes the source's place, reads fail with kDataLoss until the next Subscribe.
@@ -151,6 +157,10 @@ class Source : public Store {
   // Collects changes for about `wait`, so that a busy key is copied once for many of its writes.
   // The result is meaningless if the subscription has ended.
   virtual absl::StatusOr<Changes> Poll(Millis wait) = 0;
+  // If not, Poll only waits, and the copier follows by scanning again and again.
+  virtual bool reports_changes() const { return true; }
+  // Whether there are databases that the user may not read, and that `omissions` therefore lacks.
+  virtual bool has_unreadable_databases() const { return false; }
   virtual std::vector<Omission> omissions() const { return {}; }
 };
 
@@ -159,7 +169,7 @@ class Writer {
  public:
   virtual ~Writer() = default;
 
-  // Replaces the key atomically. The fields of a large hash come from `source`.
+  // Replaces the key atomically. The elements of a large collection come from `source`.
   virtual absl::Status Put(const std::string& key, Item item, Store& source) = 0;
   virtual absl::Status Delete(const std::string& key) = 0;
   // Waits for all writes, even if one fails.

@@ -22,8 +22,9 @@ constexpr const char* kFinishHint =
 absl::StatusOr<StoredCopy> LoadExisting(KvClient& target, const StateKeys& keys) {
   FLOTILLA_ASSIGN_OR_RETURN(StoredCopy stored, LoadCopy(target, keys));
   if (stored.state.has_value()) return stored;
-  return backup::WithHint(absl::NotFoundError("the target has no copy with this prefix"),
-                          "use the same --prefix and --endpoints as flotilla copy --follow");
+  return backup::WithHint(
+      absl::NotFoundError("the target has no copy with this prefix"),
+      "use the same --prefix, database and --endpoints as flotilla copy --follow");
 }
 
 // Reads the state until `is_done` or the timeout, and returns the last one.
@@ -83,11 +84,10 @@ absl::Status ForceFinish(Context& context, KvClient& target, const StateKeys& ke
   return absl::OkStatus();
 }
 
-void PrintState(Context& context, Printer& printer, const std::string& prefix,
-                const StoredCopy& stored) {
-  const CopyState& state = *stored.state;
+void PrintState(Context& context, Printer& printer, const ListedCopy& copy) {
+  const CopyState& state = copy.state;
   const int64_t time = state.checkpoint.complete_unix_ms;
-  std::string activity(stored.is_running ? ActivityOf(state.checkpoint.phase, time) : "stopped");
+  std::string activity(copy.is_running ? ActivityOf(state.checkpoint.phase, time) : "stopped");
   if (state.is_finished) activity = "finished";
   Field::Value until;
   Field::Value lag;
@@ -100,7 +100,8 @@ void PrintState(Context& context, Printer& printer, const std::string& prefix,
                  {"complete_until", until},
                  {"lag_ms", lag},
                  {"skipped", TotalOf(state.skipped)},
-                 {"prefix", prefix}});
+                 {"database", uint64_t{copy.scope.database}},
+                 {"prefix", copy.scope.prefix}});
   std::ostream& err = context.environment().err;
   if (time == 0)
     err << "note:  the first scan is incomplete, after " << state.checkpoint.scanned_keys
@@ -118,23 +119,31 @@ void PrintState(Context& context, Printer& printer, const std::string& prefix,
 absl::StatusOr<ExitCode> ShowCopyStatus(Context& context, KvClient& target,
                                         const CopyArguments& arguments) {
   FLOTILLA_ASSIGN_OR_RETURN(auto copies, ListCopies(target));
-  std::erase_if(copies, [](const auto& one) { return one.second.update == 0; });
-  if (copies.empty() || !arguments.prefix.empty()) copies = {{arguments.prefix, CopyState()}};
-  Printer printer = context.MakePrinter();
-  for (const auto& [prefix, state] : copies) {
-    FLOTILLA_ASSIGN_OR_RETURN(const StoredCopy stored, LoadExisting(target, StateKeys(prefix)));
-    PrintState(context, printer, prefix, stored);
+  std::erase_if(copies, [&](const ListedCopy& copy) {
+    return copy.state.update == 0 ||
+           (!arguments.prefix.empty() && copy.scope.prefix != arguments.prefix) ||
+           (arguments.database.has_value() && copy.scope.database != *arguments.database);
+  });
+  if (copies.empty()) {
+    // This tells a missing state from an unreadable one.
+    const CopyScope scope{arguments.database.value_or(0), arguments.prefix};
+    FLOTILLA_ASSIGN_OR_RETURN(const StoredCopy stored,
+                              LoadExisting(target, StateKeys(scope.prefix, scope.database)));
+    copies.push_back({scope, *stored.state, stored.is_running});
   }
+  Printer printer = context.MakePrinter();
+  for (const ListedCopy& copy : copies) PrintState(context, printer, copy);
   return kExitOk;
 }
 
 absl::StatusOr<ExitCode> FinishCopy(Context& context, KvClient& target,
                                     const CopyArguments& arguments) {
-  const StateKeys keys(arguments.prefix);
+  const CopyScope scope{arguments.database.value_or(0), arguments.prefix};
+  const StateKeys keys(scope.prefix, scope.database);
   FLOTILLA_ASSIGN_OR_RETURN(StoredCopy stored, LoadExisting(target, keys));
   Printer printer = context.MakePrinter();
   if (stored.state->is_finished && !arguments.force) {
-    PrintState(context, printer, arguments.prefix, stored);
+    PrintState(context, printer, {scope, *stored.state});
     return backup::WithHint(
         absl::FailedPreconditionError(
             "the copy was finished earlier, and lacks the source's writes after complete_until"),
@@ -154,7 +163,13 @@ absl::StatusOr<ExitCode> FinishCopy(Context& context, KvClient& target,
         absl::UnavailableError("the copy is finished, but its copier may still write"),
         "stop the copier before you start the writers");
   }
-  PrintState(context, printer, arguments.prefix, stored);
+  PrintState(context, printer, {scope, *stored.state});
+  for (const ListedCopy& other : ListCopies(target).value_or(std::vector<ListedCopy>())) {
+    if (other.scope.prefix != scope.prefix || other.state.is_finished) continue;
+    context.environment().err
+        << "note:  another database is still being copied; finish it with --database "
+        << other.scope.database << "\n";
+  }
   return kExitOk;
 }
 

@@ -20,12 +20,13 @@ TargetWriter::TargetWriter(KvClient& client, const Clock& clock, Options options
     : client_(client),
       clock_(clock),
       options_(std::move(options)),
-      hashes_(*this, Random(std::random_device()()),
-              {.overwrite = options_.overwrite,
-               .part_bytes = std::min<size_t>(256 << 10, options_.max_command_bytes / 2)}) {}
+      collections_(*this, Random(std::random_device()()),
+                   {.overwrite = options_.overwrite,
+                    .part_bytes = std::min<size_t>(backup::kCollectionPartBytes,
+                                                   options_.max_command_bytes / 2)}) {}
 
 absl::Status TargetWriter::Put(const std::string& key, Item item, Store& source) {
-  if (item.kind != Item::Kind::kString) return PutHash(key, item, source);
+  if (item.kind != Item::Kind::kString) return PutCollection(key, item, source);
   const size_t bytes = key.size() + item.ByteSize();
   WriteOptions options{.ttl = TtlOf(item)};
   FLOTILLA_ASSIGN_OR_RETURN(options.timeout, Timeout());
@@ -41,24 +42,25 @@ absl::Status TargetWriter::Put(const std::string& key, Item item, Store& source)
   });
 }
 
-absl::Status TargetWriter::PutHash(const std::string& key, const Item& hash, Store& source) {
-  hashes_.BeginHash(key);
-  uint64_t count = 0;
-  absl::Status added = ForEachField(source, key, hash, [&](const auto& name, const auto& value) {
-    return hashes_.AddField(name, value, count++);
+absl::Status TargetWriter::PutCollection(const std::string& key, const Item& collection,
+                                         Store& source) {
+  collections_.BeginCollection(key, collection.type);
+  absl::Status added = ForEachElement(source, key, collection, [&](Element element) {
+    return collections_.AddElement(std::move(element));
   });
-  // A field may have outgrown the limits since the hash was measured.
+  // An element may have outgrown the limits since the collection was measured.
   if (absl::IsInvalidArgument(added)) added = absl::AbortedError(added.message());
-  if (count == 0) added.Update(absl::AbortedError("a hash was replaced while it was read"));
   if (!added.ok()) {
-    hashes_.DiscardHash();
+    collections_.DiscardCollection();
     return added;
   }
-  return Track(key.size() + hash.ByteSize(), [put = hashes_.FinishHash(TtlOf(hash))]() mutable {
-    const absl::StatusOr<backup::KeyOutcome> outcome = put();
-    return outcome.ok() && *outcome == backup::KeyOutcome::kSkipped ? CreatedMeanwhile()
-                                                                    : outcome.status();
-  });
+  return Track(key.size() + collection.ByteSize(),
+               [put = collections_.FinishCollection(TtlOf(collection))]() mutable {
+                 const absl::StatusOr<backup::KeyOutcome> outcome = put();
+                 return outcome.ok() && *outcome == backup::KeyOutcome::kSkipped
+                            ? CreatedMeanwhile()
+                            : outcome.status();
+               });
 }
 
 absl::Status TargetWriter::Delete(const std::string& key) {

@@ -38,7 +38,7 @@ class TargetWriter final : public Writer, private backup::KeyPort {
   backup::Pending<std::vector<std::string>> Write(kv::redis::Call call) override;
   backup::Pending<std::vector<std::string>> Read(kv::redis::Words command) override;
 
-  absl::Status PutHash(const std::string& key, const Item& hash, Store& source);
+  absl::Status PutCollection(const std::string& key, const Item& collection, Store& source);
   absl::StatusOr<Millis> Timeout() const;
   Millis TtlOf(const Item& item) const;
   // Blocks while too much is in flight.
@@ -48,7 +48,7 @@ class TargetWriter final : public Writer, private backup::KeyPort {
   KvClient& client_;
   const Clock& clock_;
   const Options options_;
-  backup::KeyWriter hashes_;
+  backup::KeyWriter collections_;
   std::deque<std::pair<size_t, Await>> writes_;
   size_t bytes_ = 0;
 };

@@ -80,4 +80,10 @@ backup::Pending<std::vector<std::string>> ClientKeyWriter::Send(RedisCall call) 
   };
 }
 
+absl::StatusOr<backup::KeyWriter*> DatabaseWriters::Get(uint32_t database) {
+  const StatusOr<KvClient*> client = clients_.Get(database);
+  if (!client.ok()) return ToAbsl(client.status());
+  return &writers_.try_emplace(database, **client, timeout_, overwrite_).first->second.writer();
+}
+
 }  // namespace flotilla::cli

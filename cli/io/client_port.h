@@ -3,11 +3,13 @@
 #define FLOTILLA_CLI_IO_CLIENT_PORT_H_
 
 #include <chrono>
+#include <map>
 #include <string>
 #include <vector>
 
 #include "absl/status/status.h"
 #include "backup/key_writer.h"
+#include "cli/io/database_clients.h"
 #include "flotilla/kv_client.h"
 
 namespace flotilla::cli {
@@ -35,6 +37,21 @@ class ClientKeyWriter final : private backup::KeyPort {
   KvClient& client_;
   const std::chrono::milliseconds timeout_;
   backup::KeyWriter writer_;
+};
+
+// A KeyWriter for each database. The clients outlive it.
+class DatabaseWriters {
+ public:
+  DatabaseWriters(DatabaseClients& clients, std::chrono::milliseconds timeout, bool overwrite)
+      : clients_(clients), timeout_(timeout), overwrite_(overwrite) {}
+
+  absl::StatusOr<backup::KeyWriter*> Get(uint32_t database);
+
+ private:
+  DatabaseClients& clients_;
+  const std::chrono::milliseconds timeout_;
+  const bool overwrite_;
+  std::map<uint32_t, ClientKeyWriter> writers_;
 };
 
 }  // namespace flotilla::cli

@@ -56,19 +56,20 @@ const Credentials& Context::LoginCredentials() const {
   return given;
 }
 
-KvClient* Context::Connect() {
-  if (client_ != nullptr) return client_.get();
+StatusOr<std::unique_ptr<KvClient>> Context::NewClient(uint32_t database) const {
   ClientOptions client_options;
   client_options.timeout = TimeoutOr(client_options.timeout);
   client_options.zone = options.zone;
   client_options.credentials = LoginCredentials();
-  auto client = environment_.connect(options.endpoints, client_options);
-  if (!client.ok()) {
-    (void)Report("connect", client.status());
-    return nullptr;
-  }
-  client_ = *std::move(client);
-  return client_.get();
+  client_options.database = database;
+  return environment_.connect(options.endpoints, client_options);
+}
+
+KvClient* Context::Connect() {
+  const StatusOr<KvClient*> client = databases_.Get(0);
+  if (client.ok()) return *client;
+  (void)Report("connect", client.status());
+  return nullptr;
 }
 
 StatusOr<ClusterStatus> Context::DescribeCluster() {

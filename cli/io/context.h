@@ -9,6 +9,7 @@
 #include <string>
 #include <string_view>
 
+#include "cli/io/database_clients.h"
 #include "cli/io/environment.h"
 #include "cli/io/exit_code.h"
 #include "cli/io/next_step.h"
@@ -50,6 +51,7 @@ class Context {
 
   // Connects on the first call. Reports the error and returns null if that fails.
   KvClient* Connect();
+  DatabaseClients& databases() { return databases_; }
   std::chrono::milliseconds TimeoutOr(std::chrono::milliseconds otherwise) const {
     return options.timeout.value_or(otherwise);
   }
@@ -78,9 +80,11 @@ class Context {
   Environment& environment() { return environment_; }
 
  private:
+  StatusOr<std::unique_ptr<KvClient>> NewClient(uint32_t database) const;
+
   Environment& environment_;
   const std::string inherited_user_;  // FLOTILLA_USER, which --user overwrites
-  std::unique_ptr<KvClient> client_;
+  DatabaseClients databases_{[this](uint32_t database) { return NewClient(database); }};
   mutable bool owes_token_warning_ = false;
   mutable bool has_prompted_ = false;
 };

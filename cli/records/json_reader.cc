@@ -2,8 +2,10 @@
 
 #include <utility>
 
+#include "absl/strings/str_cat.h"
 #include "base/utf8.h"
 #include "cli/io/json_values.h"
+#include "kv/commands/limits.h"
 #include <nlohmann/json.hpp>
 
 namespace flotilla::cli {
@@ -36,27 +38,82 @@ void ReadExpiry(const json& object, Record& record) {
   }
 }
 
-// Returns nullopt if the hash is malformed.
-std::optional<HashPart> HashOf(json& object) {
-  json& pairs = object[kHashField];
-  const json number = object.value(kPartField, json(1U));
-  const json has_more = object.value(kMoreField, json(false));
-  if (!pairs.is_array() || !number.is_number_unsigned() || !has_more.is_boolean()) {
+void ReadDatabase(const json& object, Record& record) {
+  const auto found = object.find(kDatabaseField);
+  if (found == object.end()) return;
+  if (found->is_number_unsigned() && found->get<uint64_t>() < kv::kDatabaseCount) {
+    record.database = found->get<uint32_t>();
+  } else {
+    record.flaw = {record.line, Quoted(kDatabaseField) + " is not a number from 0 to 15",
+                   "correct it, or remove it for database 0"};
+  }
+}
+
+struct CollectionShape {
+  kv::ValueType type;
+  const char* example;  // of an element
+};
+constexpr CollectionShape kCollectionShapes[] = {
+    {kv::ValueType::kHash, R"(["field","value"])"},
+    {kv::ValueType::kList, R"("element")"},
+    {kv::ValueType::kSet, R"("member")"},
+    {kv::ValueType::kSortedSet, R"(["member","1.5"])"},
+    {kv::ValueType::kStream, R"(["1-0","field","value"])"}};
+
+// This and the next function return nullopt for malformed input.
+std::optional<backup::Element> ElementOf(json words, kv::ValueType type) {
+  if (HasPlainElements(type)) {
+    words = json::array({std::move(words)});
+  } else if (!words.is_array() ||
+             (type == kv::ValueType::kStream ? words.size() % 2 == 0 : words.size() != 2)) {
     return std::nullopt;
   }
-  HashPart hash{.number = number.get<uint64_t>(), .has_more = has_more.get<bool>()};
-  for (json& pair : pairs) {
-    if (!pair.is_array() || pair.size() != 2) return std::nullopt;
-    json field = json::object();
-    field["name"] = std::move(pair[0]);
-    field["value"] = std::move(pair[1]);
-    StatusOr<std::string> name = FieldOf(field, "name");
-    StatusOr<std::string> value = FieldOf(field, "value");
-    if (!name.ok() || !value.ok()) return std::nullopt;
-    hash.fields.emplace_back(*std::move(name), *std::move(value));
+  if (type == kv::ValueType::kSortedSet && words[1].is_number()) words[1] = words[1].dump();
+  backup::Element element;
+  json holder = json::object();
+  for (json& word : words) {
+    holder["word"] = std::move(word);
+    StatusOr<std::string> bytes = FieldOf(holder, "word");
+    if (!bytes.ok()) return std::nullopt;
+    element.push_back(*std::move(bytes));
   }
-  if (hash.number == 0 || (hash.number == 1 && hash.fields.empty())) return std::nullopt;
-  return hash;
+  return element;
+}
+
+std::optional<CollectionPart> PartOf(json& object, kv::ValueType type) {
+  json& elements = object[std::string(kv::RedisName(type))];
+  const json number = object.value(kPartField, json(1U));
+  const json has_more = object.value(kMoreField, json(false));
+  if (!elements.is_array() || !number.is_number_unsigned() || !has_more.is_boolean()) {
+    return std::nullopt;
+  }
+  CollectionPart part{
+      .type = type, .number = number.get<uint64_t>(), .has_more = has_more.get<bool>()};
+  for (json& words : elements) {
+    std::optional<backup::Element> element = ElementOf(std::move(words), type);
+    if (!element.has_value()) return std::nullopt;
+    part.elements.push_back(*std::move(element));
+  }
+  if (part.number == 0 || (part.number == 1 && part.elements.empty())) return std::nullopt;
+  return part;
+}
+
+void ReadCollectionPart(json& object, Record& record) {
+  for (const auto& [type, example] : kCollectionShapes) {
+    const std::string name(kv::RedisName(type));
+    if (!object.contains(name)) continue;
+    if (record.collection.has_value()) {
+      record.flaw = {record.line, "the record has two types", "give each collection its own key"};
+      return;
+    }
+    record.collection = PartOf(object, type);
+    if (record.collection.has_value()) continue;
+    record.flaw = {
+        record.line,
+        absl::StrCat("the ", name, " is malformed or has no ",
+                     type == kv::ValueType::kHash ? "fields" : "elements"),
+        absl::StrCat("a ", name, R"( is written {"key":"a",")", name, "\":[", example, "]}")};
+  }
 }
 
 void CountMarks(const json& object, ExportMarks& marks) {
@@ -179,15 +236,10 @@ void JsonReader::Parse(Record& record) {
   StatusOr<std::string> key = FieldOf(object, key_field_);
   // A record with other names comes from another program, whose fields mean what it likes.
   const bool has_own_names = key_field_ == "key" && value_field_ == "value";
-  const bool is_hash = has_own_names && !object.contains("value") && object.contains(kHashField);
-  if (is_hash) record.hash = HashOf(object);
-  if (is_hash && !record.hash.has_value()) {
-    record.flaw = {record.line, "the hash is malformed or has no fields",
-                   R"(a hash is written {"key":"a","hash":[["field","value"]]})"};
-    return;
-  }
-  StatusOr<std::string> value =
-      is_hash ? StatusOr<std::string>(std::string()) : FieldOf(object, value_field_);
+  if (has_own_names && !object.contains("value")) ReadCollectionPart(object, record);
+  if (record.flaw.has_value()) return;
+  StatusOr<std::string> value = record.collection.has_value() ? StatusOr<std::string>(std::string())
+                                                              : FieldOf(object, value_field_);
   if (!key.ok() || !value.ok()) {
     const bool has_both = object.contains(key_field_) && object.contains(value_field_);
     record.flaw = {
@@ -198,7 +250,9 @@ void JsonReader::Parse(Record& record) {
   }
   record.key = *std::move(key);
   record.value = *std::move(value);
-  if (has_own_names) ReadExpiry(object, record);
+  if (!has_own_names) return;
+  ReadExpiry(object, record);
+  ReadDatabase(object, record);
 }
 
 }  // namespace flotilla::cli

@@ -6,8 +6,9 @@
 #include <cstdint>
 #include <optional>
 #include <string>
-#include <utility>
-#include <vector>
+
+#include "backup/element.h"
+#include "kv/commands/value_type.h"
 
 namespace flotilla::cli {
 
@@ -27,13 +28,20 @@ struct Flaw {
 };
 
 inline constexpr const char* kExpiryField = "expire_time_ms";
-inline constexpr const char* kHashField = "hash";
+// The files of other programs may well have a field "database".
+inline constexpr const char* kDatabaseField = "redis_database";
 inline constexpr const char* kPartField = "part";
 inline constexpr const char* kMoreField = "more";
 
-// The fields of a hash. A large hash takes several consecutive records.
-struct HashPart {
-  std::vector<std::pair<std::string, std::string>> fields;
+// In JSON, such elements are plain strings, and all others are arrays.
+constexpr bool HasPlainElements(kv::ValueType type) {
+  return type == kv::ValueType::kList || type == kv::ValueType::kSet;
+}
+
+// A large collection takes several consecutive records.
+struct CollectionPart {
+  kv::ValueType type = kv::ValueType::kHash;
+  backup::Elements elements{};
   uint64_t number = 1;
   bool has_more = false;
 };
@@ -41,8 +49,9 @@ struct HashPart {
 struct Record {
   std::string key;
   std::string value;
-  std::optional<HashPart> hash;  // the value is then empty
-  uint64_t expire_time_ms = 0;   // since 1970; 0: the key has no TTL
+  std::optional<CollectionPart> collection;  // the value is then empty
+  uint64_t expire_time_ms = 0;               // since 1970; 0: the key has no TTL
+  uint32_t database = 0;
   uint64_t line = 0;
   size_t input_bytes = 0;
   // A malformed record keeps its place, so that --skip can pass it.

@@ -18,18 +18,24 @@ std::string RecordWriter::Add(std::string_view key, std::string_view value,
   return EscapeField(key) + "\t" + EscapeField(value) + "\n";
 }
 
-// The fields are pairs in an array, because a JSON object has neither binary names nor an order.
-std::string RecordWriter::Add(std::string_view key, const HashPart& hash, uint64_t expire_time_ms) {
-  std::string contents = ToJson(kHashField) + ":[";
-  for (const auto& [name, value] : hash.fields) {
+// Fields are in arrays, because a JSON object has neither binary names nor an order. Scores are
+// strings, because JSON has no infinite numbers.
+std::string RecordWriter::Add(std::string_view key, const CollectionPart& part,
+                              uint64_t expire_time_ms) {
+  std::string contents = ToJson(kv::RedisName(part.type)) + ":[";
+  const bool is_plain = HasPlainElements(part.type);
+  for (const backup::Element& element : part.elements) {
     if (!contents.ends_with('[')) contents += ',';
-    contents += "[" + ToJson(name) + "," + ToJson(value) + "]";
+    if (!is_plain) contents += '[';
+    for (const std::string& word : element) contents += ToJson(word) + ',';
+    contents.pop_back();
+    if (!is_plain) contents += ']';
   }
   contents += ']';
-  if (hash.number > 1 || hash.has_more) {
-    contents += "," + ToJson(kPartField) + ":" + std::to_string(hash.number);
+  if (part.number > 1 || part.has_more) {
+    contents += "," + ToJson(kPartField) + ":" + std::to_string(part.number);
   }
-  if (hash.has_more) contents += "," + ToJson(kMoreField) + ":true";
+  if (part.has_more) contents += "," + ToJson(kMoreField) + ":true";
   return AddJson(key, contents, expire_time_ms);
 }
 
@@ -39,6 +45,7 @@ std::string RecordWriter::AddJson(std::string_view key, const std::string& conte
   std::string open = "{\"key\":" + ToJson(key) + "," + contents;
   if (expire_time_ms != 0)
     open += "," + ToJson(kExpiryField) + ":" + std::to_string(expire_time_ms);
+  if (database_ != 0) open += "," + ToJson(kDatabaseField) + ":" + std::to_string(database_);
   if (!counted_) return open + "}\n";
   return records_ == 1 ? open + "," + ToJson(kBeginField) + ":" + ToJson(kBeginValue)
                        : "}\n" + open;

@@ -15,12 +15,15 @@ class RecordWriter {
   // `format` is kJson or kTab. A `counted` export carries the marks of export_marks.h.
   RecordWriter(RecordFormat format, bool counted) : format_(format), counted_(counted) {}
 
+  // Applies to the following records. Only JSON names it.
+  void set_database(uint32_t database) { database_ = database; }
+
   // Each returns the next piece of output. A counted JSON line stays open until the next call,
   // because it may turn out to be the last. Only JSON carries an expiry time.
   std::string Begin() const;
   std::string Add(std::string_view key, std::string_view value, uint64_t expire_time_ms);
   // Precondition: the format is kJson.
-  std::string Add(std::string_view key, const HashPart& hash, uint64_t expire_time_ms);
+  std::string Add(std::string_view key, const CollectionPart& part, uint64_t expire_time_ms);
   std::string End(bool whole) const;
 
  private:
@@ -28,6 +31,7 @@ class RecordWriter {
 
   const RecordFormat format_;
   const bool counted_;
+  uint32_t database_ = 0;
   uint64_t records_ = 0;
 };
 

@@ -108,6 +108,9 @@ class CliTest : public ::testing::Test {
         terminal_,
         terminal_,
         [this](const std::string& endpoints, const ClientOptions& options) {
+          if (options.database != 0) {
+            return StatusOr<std::unique_ptr<KvClient>>(std::make_unique<testing::FakeKvClient>());
+          }
           endpoints_ = endpoints;
           timeout_ = options.timeout;
           zone_ = options.zone;

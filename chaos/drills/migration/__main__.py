@@ -20,13 +20,14 @@ from chaos.clusters import etcd, processes
 from chaos.clusters.local_cluster import LocalCluster
 from chaos.clusters.node import plan, with_redis_ports
 from chaos.clusters.redis_server import RedisServer
-from chaos.drills.migration.stores import (STATE_PREFIX, EtcdStore, RedisStore, Row, Store,
-                                           differences)
+from chaos.drills.migration.stores import (STATE_PREFIX, Collection, EtcdStore, RedisStore, Row,
+                                           SortedSet, Store, Stream, differences)
 from chaos.drills.migration.target import Target
 from chaos.drills.stage import last_line, require, scratch
 
 SOURCES = ("etcd", "redis", "flotilla")
 KEYS = 200_000
+QUEUE, QUEUED_JOBS = b"queue", 30_000
 WRITERS = 2
 KEYS_PER_S_MIN = 20_000
 SWITCH_S_MAX = 5
@@ -67,10 +68,16 @@ def key_of(number: int) -> bytes:
 
 
 def random_row() -> Row:
-    """100 bytes. One row in twenty is a hash, and as many have a TTL."""
+    """100 bytes. One row in twenty is a collection, and as many have a TTL."""
     data = random.randbytes(100)
     expiry_ms = int(time.time() + random.randint(3600, 86400)) * 1000 if data[0] < 13 else 0
-    return Row({b"a": data[:50], b"\0": data[50:]} if data[1] < 13 else data, expiry_ms)
+    if data[1] >= 13:
+        return Row(data, expiry_ms)
+    a, b = data[:50], data[50:]
+    collections: list[Collection] = [
+        {b"a": a, b"\0": b}, [a, b], {a, b}, SortedSet({a: random.random(), b: float("inf")}),
+        Stream([(b"1-1", {a: b})], b"2-0")]
+    return Row(random.choice(collections), expiry_ms)
 
 
 @contextlib.contextmanager
@@ -85,8 +92,9 @@ def sides(kind: str, keys: int, size: int) -> Iterator[tuple[Store, Target]]:
 
 @contextlib.contextmanager
 def writers(source: Store) -> Iterator[None]:
-    """Each creates, replaces and deletes up to 500 keys a second."""
+    """Each creates, replaces and deletes up to 500 keys a second, and rotates a long queue."""
     stopped = threading.Event()
+    source.write({QUEUE: Row([b"job %09d" % number for number in range(QUEUED_JOBS)])})
 
     def write(writer: int) -> int:
         count = 0
@@ -95,6 +103,8 @@ def writers(source: Store) -> Iterator[None]:
             source.write({key_of(number): random_row() if place else None
                           for place, number in enumerate(numbers)})
             count += len(numbers)
+            if isinstance(source, RedisStore) and count % 500 == 0:
+                source.client.rpoplpush(QUEUE, QUEUE)
         return count
 
     with concurrent.futures.ThreadPoolExecutor(WRITERS) as pool:
@@ -128,7 +138,7 @@ def copy_until_killed(source: Store, target: Target) -> float:
 
 
 def check_verify(source: Store, target: Target, rows: dict[bytes, Row]) -> None:
-    changed, deleted = random.sample(sorted(rows), 2)
+    changed, deleted = random.sample(sorted(rows.keys() - {QUEUE}), 2)
     target.write({changed: Row(b"planted"), deleted: None, b"planted": Row(b"")})
     found = target.findings("--verify", "--from", source.url)
     named = [str({"base64": base64.b64encode(key).decode()}) for key in (changed, deleted)]
@@ -150,6 +160,9 @@ def migrate(kind: str) -> Result:
                   "the killed copier's lock", flush=True)
             for _ in range(5):
                 target.await_copy()
+                if kind != "etcd":
+                    jobs = target.client.lrange(QUEUE, 0, -1)
+                    require(len(jobs) == len(set(jobs)) == QUEUED_JOBS, "a job is lost or doubled")
             memory_mib = peak_mib(copier.pid)
             stopped = time.monotonic()
         target.copy("--finish")

@@ -4,7 +4,7 @@ import base64
 import contextlib
 import http.client
 import json
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from typing import Any, NamedTuple, Protocol
 
 import redis
@@ -13,8 +13,20 @@ STATE_PREFIX = b"{flotilla-copy}"
 EXPIRY_TOLERANCE_MS = 5000
 
 
+class SortedSet(NamedTuple):
+    scores: dict[bytes, float]
+
+
+class Stream(NamedTuple):
+    entries: list[tuple[bytes, dict[bytes, bytes]]]
+    last_id: bytes
+
+
+Collection = dict[bytes, bytes] | list[bytes] | set[bytes] | SortedSet | Stream
+
+
 class Row(NamedTuple):
-    value: bytes | dict[bytes, bytes]
+    value: bytes | Collection
     expiry_ms: int = 0  # since 1970; 0: none
 
 
@@ -36,12 +48,31 @@ def differences(ours: Mapping[bytes, Row], theirs: Mapping[bytes, Row]) -> list[
                    *(key for key, row in ours.items() if differ(row, theirs.get(key, row)))])
 
 
+def add_collection(pipeline: Any, key: bytes, value: Collection) -> None:
+    if isinstance(value, Stream):
+        for entry_id, fields in value.entries:
+            pipeline.xadd(key, fields, entry_id)
+        if not value.entries:
+            pipeline.execute_command("XADD", key, "MAXLEN", 0, "0-1", "", "")
+        pipeline.execute_command("XSETID", key, value.last_id)
+    elif isinstance(value, SortedSet):
+        pipeline.zadd(key, value.scores)
+    elif isinstance(value, dict):
+        pipeline.hset(key, mapping=value)
+    else:
+        (pipeline.rpush if isinstance(value, list) else pipeline.sadd)(key, *value)
+
+
 class RedisStore:
     """Redis, or Flotilla through its Redis port."""
 
-    def __init__(self, url: str, host: str, port: int) -> None:
+    def __init__(self, url: str, host: str, port: int, database: int = 0) -> None:
         self.url = url
-        self.client: Any = redis.Redis(host, port, socket_timeout=60)
+        self.client: Any = redis.Redis(host, port, database, socket_timeout=60)
+        self._address = host, port
+
+    def database(self, number: int) -> "RedisStore":
+        return RedisStore(f"{self.url}/{number}", *self._address, number)
 
     def write(self, rows: Mapping[bytes, Row | None]) -> None:
         pipeline = self.client.pipeline(transaction=False)
@@ -49,8 +80,8 @@ class RedisStore:
         for key, row in rows.items():
             if row is None:
                 pipeline.delete(key)
-            elif isinstance(row.value, dict):
-                pipeline.delete(key).hset(key, mapping=row.value)
+            elif not isinstance(row.value, bytes):
+                add_collection(pipeline.delete(key), key, row.value)
                 if row.expiry_ms:
                     pipeline.pexpireat(key, row.expiry_ms)
             elif row.expiry_ms:
@@ -68,18 +99,26 @@ class RedisStore:
         for start in range(0, len(keys), 1000):
             page = dict(zip(keys[start:start + 1000], self.client.mget(keys[start:start + 1000])))
             pipeline = self.client.pipeline(transaction=False)
-            for key, value in page.items():
-                if value is None:
-                    pipeline.hgetall(key)
+            for key in page:
                 pipeline.execute_command("PEXPIRETIME", key)
-            replies = iter(pipeline.execute())
-            for key, value in page.items():
-                rows[key] = Row(next(replies) if value is None else value, max(next(replies), 0))
+            for (key, value), expiry_ms in zip(page.items(), pipeline.execute()):
+                rows[key] = Row(self.collection(key) if value is None else value, max(expiry_ms, 0))
         return rows
+
+    def collection(self, key: bytes) -> Collection:
+        client = self.client
+        readers: dict[bytes, Callable[[], Collection]] = {
+            b"hash": lambda: dict(client.hgetall(key)),
+            b"list": lambda: list(client.lrange(key, 0, -1)),
+            b"set": lambda: set(client.smembers(key)),
+            b"zset": lambda: SortedSet(dict(client.zrange(key, 0, -1, withscores=True))),
+            b"stream": lambda: Stream(client.xrange(key),
+                                      client.xinfo_stream(key)["last-generated-id"])}
+        return readers[client.type(key)]()
 
 
 class EtcdStore:
-    """etcd through its JSON gateway. It stores a hash as text, and ignores expiry times."""
+    """etcd through its JSON gateway. It stores a collection as text, and ignores expiry times."""
 
     def __init__(self, endpoints: list[str]) -> None:
         self.url = "etcd://" + ",".join(endpoints)

@@ -10,7 +10,8 @@ namespace {
 // Writes, errors and lost history strike inside the copier's calls.
 class CopyModel : FakeSides {
  public:
-  explicit CopyModel(uint64_t seed) : random_(seed) {
+  CopyModel(uint64_t seed, bool has_watch) : random_(seed) {
+    source.has_watch = has_watch;
     source.SetValue("constant", "1");
     for (int i = 0; i < 20; ++i) Write();
     source.before_call = target.before_call = [this] { return Disturb(); };
@@ -20,7 +21,7 @@ class CopyModel : FakeSides {
     Checkpoint saved;
     for (int life = 0; life < 6; ++life) {
       Copier copier = Start(saved);
-      for (uint64_t steps = random_.Below(60); steps > 0; --steps) {
+      for (uint64_t steps = random_.Below(source.has_watch ? 60 : 200); steps > 0; --steps) {
         ASSERT_FALSE(absl::IsFailedPrecondition(copier.Step()));
         if (saved.position.empty() || random_.Chance(1, 4)) saved = copier.checkpoint();
         ASSERT_NO_FATAL_FAILURE(CheckCompleteUntil(copier.complete_unix_ms()));
@@ -39,16 +40,18 @@ class CopyModel : FakeSides {
   static std::string TextOf(const FakeStore& store, const std::string& key) {
     const auto row = store.rows.find(key);
     if (row == store.rows.end() || !row->second.has_data()) return "";
-    return row->second.fields.empty() ? row->second.value : row->second.fields[0].second;
+    return row->second.elements.empty() ? row->second.value : row->second.elements[0].back();
   }
 
   void Write() {
     const std::string key = std::to_string(random_.Below(16));
     const std::string value = std::to_string(random_.Next());
-    const std::vector<Item> items = {Item(),
-                                     Item::Unsupported(kLeasedReason),
-                                     {Item::Kind::kString, value},
-                                     {Item::Kind::kHash, "", {{"field", value}}}};
+    const std::vector<Item> items = {
+        Item(),
+        Item::Unsupported(kLeasedReason),
+        {Item::Kind::kString, value},
+        {Item::Kind::kCollection, "", kv::ValueType::kHash, {{"field", value}}},
+        {Item::Kind::kCollection, "", kv::ValueType::kList, {{value}}}};
     history_[key][TextOf(source, key)] = clock.Now().time_since_epoch();
     source.Set(key, random_.Pick(items));
   }
@@ -86,7 +89,8 @@ class CopierTest : public ::testing::Test, protected FakeSides {
 TEST_F(CopierTest, KeepsItsGuaranteeThroughKillsErrorsAndLostChanges) {
   for (uint64_t seed = 1; seed <= 300 && !HasFailure(); ++seed) {
     SCOPED_TRACE(seed);
-    CopyModel(seed).Run();
+    CopyModel(seed, /*has_watch=*/true).Run();
+    CopyModel(seed, /*has_watch=*/false).Run();
   }
 }
 

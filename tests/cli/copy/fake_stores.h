@@ -66,6 +66,7 @@ class FakeStore final : public Source, public Writer {
     return Subscribed{resumes ? Continuity::kResumed : loss_, std::to_string(*next_)};
   }
   bool subscribed() const override { return next_.has_value(); }
+  bool reports_changes() const override { return has_watch; }
   absl::StatusOr<Changes> Poll(Millis) override {
     FLOTILLA_RETURN_IF_ERROR(before_call());
     Changes changes;
@@ -90,6 +91,7 @@ class FakeStore final : public Source, public Writer {
   }
 
   std::map<std::string, Item> rows;
+  bool has_watch = true;
   std::function<absl::Status()> before_call = absl::OkStatus;
 
  private:

@@ -2,6 +2,7 @@
 
 #include <future>
 
+#include "cli/copy/other_copies.h"
 #include "cli/copy/target_writer.h"
 #include "flotilla/testing/fake_kv_client.h"
 #include "tests/cli/copy/fake_stores.h"
@@ -13,7 +14,7 @@ namespace {
 class FollowerTest : public ::testing::Test, protected FakeSides {
  protected:
   void SetUp() override {
-    ASSERT_TRUE(follower_.Begin().ok());
+    ASSERT_TRUE(follower_.Begin(cluster_).ok());
     ASSERT_EQ(Steps(follower_, copier_), absl::OkStatus());
   }
   Follower Make(const std::string& prefix) {
@@ -32,22 +33,41 @@ class FollowerTest : public ::testing::Test, protected FakeSides {
 };
 
 TEST_F(FollowerTest, RefusesASecondCopier) {
-  auto second = std::async(std::launch::async, [&] { return Make("app/").Begin().status(); });
+  auto second =
+      std::async(std::launch::async, [&] { return Make("app/").Begin(cluster_).status(); });
   while (second.wait_for(Millis(1)) != std::future_status::ready) cluster_.AdvanceTime(Millis(500));
   EXPECT_EQ(second.get().message(), "another copier is writing these keys");
 }
 
 TEST_F(FollowerTest, RefusesOverlappingPrefixes) {
-  EXPECT_FALSE(Make("").Begin().ok());
-  EXPECT_FALSE(Make("app/users/").Begin().ok());
-  EXPECT_TRUE(Make("apps/").Begin().ok());
+  EXPECT_FALSE(Make("").Begin(cluster_).ok());
+  EXPECT_FALSE(Make("app/users/").Begin(cluster_).ok());
+  EXPECT_TRUE(Make("apps/").Begin(cluster_).ok());
+}
+
+TEST_F(FollowerTest, CopiesInOtherDatabasesDoNotOverlap) {
+  Follower other(cluster_, clock, {.database = 3, .prefix = "app/"});
+  ASSERT_EQ(other.Begin(cluster_).status(), absl::OkStatus());
+  EXPECT_FALSE(CheckNoOverlap(cluster_, {.database = 3}).ok());
+  EXPECT_EQ(CheckNoOverlap(cluster_, {.database = 4}), absl::OkStatus());
+}
+
+TEST_F(FollowerTest, AnotherSourceDeletesNoPartOfAFinishedCopy) {
+  const CopyState finished{
+      .source = "first", .excluded = {"shop/config/"}, .is_finished = true, .update = 1};
+  ASSERT_TRUE(cluster_.Put(StateKeys("shop/").state, EncodeState(finished)).ok());
+  for (const char* prefix : {"s", "shop/", "shop/users/"}) {
+    EXPECT_FALSE(CheckMayDelete(cluster_, "second", {.prefix = prefix}).ok()) << prefix;
+    EXPECT_EQ(CheckMayDelete(cluster_, "first", {.prefix = prefix}), absl::OkStatus());
+  }
+  EXPECT_EQ(CheckMayDelete(cluster_, "second", {.prefix = "shop/config/"}), absl::OkStatus());
 }
 
 TEST_F(FollowerTest, KnowsTheExclusionsOfACopierThatHasNoStateYet) {
   Follower wide(cluster_, clock, {.prefix = "shop/", .excluded = {"shop/config/"}});
-  ASSERT_TRUE(wide.Begin().ok());
-  EXPECT_EQ(Make("shop/config/").Begin().status(), absl::OkStatus());
-  EXPECT_FALSE(Make("shop/users/").Begin().ok());
+  ASSERT_TRUE(wide.Begin(cluster_).ok());
+  EXPECT_EQ(Make("shop/config/").Begin(cluster_).status(), absl::OkStatus());
+  EXPECT_FALSE(Make("shop/users/").Begin(cluster_).ok());
 }
 
 TEST_F(FollowerTest, WritesOnlyWhileItHasTheLock) {
@@ -63,7 +83,7 @@ TEST_F(FollowerTest, WritesOnlyWhileItHasTheLock) {
 TEST_F(FollowerTest, StopsIfAnotherCopierRanDuringItsPause) {
   cluster_.Pause(2 * kCopyLockTtl);
   Follower other = Make("app/");
-  Copier others = Start(other.Begin().value());
+  Copier others = Start(other.Begin(cluster_).value());
   ASSERT_EQ(Steps(other, others), absl::OkStatus());
   EXPECT_TRUE(absl::IsFailedPrecondition(follower_.Step(copier_)));
 }

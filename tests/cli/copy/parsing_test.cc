@@ -1,11 +1,15 @@
 #include "absl/strings/match.h"
+#include "backup/resp_reader.h"
 #include "cli/copy/copy_state.h"
-#include "cli/copy/resp_reader.h"
 #include "cli/copy/source_url.h"
 #include <gtest/gtest.h>
 
 namespace flotilla::cli::copy {
 namespace {
+
+using backup::ParseReply;
+using backup::Reply;
+using backup::RespReader;
 
 TEST(ParseSourceUrl, AddsPortsAndSeparatesTheLogin) {
   const SourceUrl url = ParseSourceUrl("REDIS://:p@s/s%3a%@a,[::1],b:7/2", {}).value();

@@ -80,7 +80,8 @@ def test_a_hash_never_passes_for_an_empty_string(
     assert shell.records() == shell.records("flotilla mget empty h") == {"empty": "", "h": None}
     for options, note in ("--no-hashes", ""), ("--format tab", "tab cannot hold hashes"):
         exported = shell.run(f"flotilla export backup --count {options}")
-        assert 'Redis hashes left out: 1, first "h"' in exported.stderr and note in exported.stderr
+        assert 'Redis collections left out: 1, first "h"' in exported.stderr
+        assert note in exported.stderr
         assert shell.records("flotilla import backup --whole --dry-run") == {"empty": ""}
 
 
@@ -150,8 +151,16 @@ LARGE_PART = {"key": "h", "hash": [[n, "v" * 200_000] for n in range(2)], "part"
     ([{"key": "h", "hash": {"f": "v"}}], "malformed"),
     ([{"key": "h", "hash": [["f", None]]}], "malformed"),
     ([{"key": "h", "hash": [["f", "v"]], "more": 1}], "malformed"),
+    ([LARGE_PART, {"key": "h", "list": ["x"], "part": 2}], 'part 2 of the hash "h" is missing'),
+    ([LARGE_PART, {**LARGE_PART, "part": 2, "redis_database": 1}], "part 2 of the hash"),
+    ([{"key": "a", "value": "2", "redis_database": 16}], "from 0 to 15"),
+    ([{"key": "a", "list": ["x"], "set": ["x"]}], "two types"),
+    ([{"key": "a", "list": [["x"]]}], "malformed"),
+    ([{"key": "a", "zset": [["m", 1.5], ["n", "nan"]]}], "not a number"),
+    ([{"key": "a", "stream": [["1-1", "f"]]}], "malformed"),
+    ([{"key": "a", "stream": [["2-0", "f", "v"], ["2-0", "f", "v"]]}], "out of order"),
 ])
-def test_no_hash_is_imported_in_part(shell: Shell, records: list[object], why: str) -> None:
+def test_no_collection_is_imported_in_part(shell: Shell, records: list[object], why: str) -> None:
     # A record with a value is a string, whatever other fields it has.
     first = {"key": "a", "value": "1", "hash": "9f86d0"}
     (shell.folder / "in").write_text("".join(json.dumps(one) + "\n" for one in [first, *records]))

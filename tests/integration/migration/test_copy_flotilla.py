@@ -78,6 +78,7 @@ def test_each_side_has_its_own_login(make_flotilla: Callable[..., Target]) -> No
     with target.following(url, *prefix):
         target.await_copy(*prefix)
         target.copy("--finish", *prefix)
+    assert "may not read" in target.notes()
     stored = as_root(target.nodes[0], "scan")
     assert "shop/a\t1" in stored and ADA_PASSWORD not in stored
 

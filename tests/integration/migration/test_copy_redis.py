@@ -15,6 +15,7 @@ from chaos.clusters.redis_server import RedisServer
 from chaos.drills.migration.stores import RedisStore, Row, differences
 from chaos.drills.migration.target import Target
 
+TOO_LARGE = b"x" * (2**20 + 1)
 LATER_MS = int(time.time() + 3600) * 1000
 ROWS = {b"k%d" % number: Row(b"v") for number in range(20)}
 
@@ -25,7 +26,7 @@ def store_of(server: RedisServer) -> RedisStore:
 
 @pytest.fixture
 def server(tmp_path: pathlib.Path) -> Iterator[RedisServer]:
-    with RedisServer(tmp_path / "redis") as started:
+    with RedisServer(tmp_path / "redis", "--databases", 17) as started:
         yield started
 
 
@@ -42,11 +43,11 @@ def test_data_arrives_and_the_rest_is_named(source: RedisStore, target: Target) 
             b"large hash": Row({b"%d" % n: b"y" * 900 for n in range(6000)}, LATER_MS)}
     source.write({**rows, b"": Row(b"1"), b"k" * 4097: Row(b"1"), b"big": Row(b"x" * (2**20 + 1)),
                   b"big field": Row({b"a": b"1", b"b": b"x" * 9_000_000})})
-    source.client.rpush("queue", "job")
+    source.client.xadd("big entry", {"a": b"x" * 2**20, "b": b"x" * 2000})
     changes = source.client.info()["rdb_changes_since_last_save"]
     assert target.findings("--from", source.url) == {
         "": "empty key", "k" * 4097: "key too long", "big": "value too large",
-        "big field": "value too large", "queue": "of type list"}
+        "big field": "value too large", "big entry": "value too large"}
     assert not differences(ROWS | rows, target.dump())
     assert target.client.dbsize() == len(ROWS | rows)
     assert " 0 written" in target.copy("--from", source.url, "--allow-skipped").stderr
@@ -64,10 +65,28 @@ def test_data_arrives_and_the_rest_is_named(source: RedisStore, target: Target) 
 def test_databases_are_never_mixed(source: RedisStore, target: Target) -> None:
     source.client.move("k0", 3)
     target.copy("--from", source.url + "/3")
-    assert target.dump().keys() == {b"k0"}
-    assert "1 in database 3" in target.copy("--from", source.url, code=3).stderr
-    assert "no keys" in target.copy("--from", source.url + "/4", "--delete", code=1).stderr
+    assert not target.dump() and target.database(3).dump().keys() == {b"k0"}
+    assert "20 keys scanned, 19 written" in target.copy("--from", source.url).stderr
+    target.copy("--from", source.url + "/3", "--database", 0)
+    assert "no keys" in target.copy("--from", source.url + "/4", "--database", 0, "--delete",
+                                    code=1).stderr
     assert target.dump() == ROWS
+    with target.following(source.url, "--overwrite", "--delete"):
+        target.await_copy()
+        assert "1 in database 3" in target.copy("--finish", code=3).stderr
+
+    source.client.move("k1", 16)
+    assert "1 in database 16" in target.copy("--from", source.url, code=3).stderr
+    assert "--database" in target.copy("--from", source.url + "/16", code=2).stderr
+
+
+def test_consumer_groups_are_reported(source: RedisStore, target: Target) -> None:
+    source.client.xadd("events", {"f": "v"})
+    source.client.xgroup_create("events", "workers")
+    for words in (), ("--verify",):
+        assert target.findings("--from", source.url, *words) == {
+            "events": "copied without consumer groups"}
+    assert target.dump() == source.dump()
 
 
 def test_existing_keys_change_only_on_request(source: RedisStore, target: Target) -> None:
@@ -94,8 +113,8 @@ def test_every_kind_of_change_is_followed(source: RedisStore, target: Target) ->
                 source.client.execute_command(*command.split())
             target.await_copy()
             assert not differences(source.dump(), target.dump()), commands
-        source.client.pipeline().delete("queue").rpush("queue", "job").execute()
-        assert "1 of type list" in target.copy("--finish", code=3).stderr
+        source.client.pipeline().delete("queue").rpush("queue", TOO_LARGE).execute()
+        assert "1 value too large" in target.copy("--finish", code=3).stderr
         source.client.set("a", "last")
         target.copy("--finish", "--allow-skipped")
         assert target.dump() == {b"a": Row(b"last")}
@@ -131,7 +150,7 @@ def test_a_lost_source_leaves_the_copy_intact(server: RedisServer, source: Redis
 
 
 def test_a_skipped_key_is_no_deletion(source: RedisStore, target: Target) -> None:
-    source.client.rpush("jobs", "1")
+    source.client.rpush("jobs", TOO_LARGE)
     target.client.set("jobs", "own")
     target.copy("--from", source.url, "--delete", code=3)
     assert target.client.get("jobs") == b"own"
@@ -176,6 +195,7 @@ def test_tls_and_a_restricted_user(tmp_path: pathlib.Path, certs: pathlib.Path,
                      certs / "node-1.key", "--bind", "127.0.0.1", "127.0.0.2") as server:
         source = store_of(server)
         source.write(ROWS | {b"hash": Row({b"f": b"1"})})
+        source.client.xadd("stream", {"f": "1"})
         source.client.execute_command(*"""acl setuser ada on >s3@cr/et ~* &__redis__:invalidate
             +@read +info +ping +select +asking +subscribe +cluster|nodes +client|id
             +client|tracking""".split())
@@ -218,7 +238,7 @@ def test_a_cluster_reshards_and_fails_over(members: list[RedisServer], target: T
     stores = [store_of(member) for member in members]
     first, second, third = (store.client.execute_command for store in stores)
     ids = [call("cluster", "myid") for call in (first, second, third)]
-    rows = ROWS | {b"{b}1": Row(b"1"), b"{b}2": Row({b"f": b"2"})}
+    rows = ROWS | {b"{b}1": Row(b"1"), b"{b}2": Row([b"2" * 1000] * 300)}
     for key, row in rows.items():
         stores[slot_of(key) // 8192].write({key: row})
     target.copy("--from", stores[2].url)

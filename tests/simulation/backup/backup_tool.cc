@@ -272,8 +272,9 @@ absl::StatusOr<backup::LiveRestoreProgress> BackupTool::RestoreLive(
   FLOTILLA_ASSIGN_OR_RETURN(const backup::Catalog catalog, backup::Catalog::Load(store));
   const DiskCounts before = disk_.counts();
   if (target.has_faults() && random_.Chance(1, 6)) ArmToolFault(disk_, random_);
-  absl::StatusOr<backup::LiveRestoreProgress> done =
-      backup::RestoreLive(catalog, {store, disk_, engines_, kBackupScratch}, writer, options);
+  absl::StatusOr<backup::LiveRestoreProgress> done = backup::RestoreLive(
+      catalog, {store, disk_, engines_, kBackupScratch}, [&](uint32_t) { return &writer; },
+      options);
   target.record().Trace("tool: live restore: " + done.status().ToString());
   if (!done.ok() && HasFailedSince(disk_, before)) done = absl::UnavailableError("a disk fault");
   EndProcess(target.record());

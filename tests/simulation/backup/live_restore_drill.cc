@@ -32,7 +32,9 @@ class LiveRestoreDrill final : private backup::KeyPort {
         transfers_(transfers),
         bounds_(choice.bounds),
         random_(target.run().world.Stream("live restore")),
-        options_{.time = choice.time, .now = [&target] { return target.true_clock().WallNow(); }} {
+        options_{.time = choice.time, .database = 0, .now = [&target] {
+                   return target.true_clock().WallNow();
+                 }} {
     // The restored keys have new versions.
     bounds_.has_only_applied = false;
     options_.prefix = random_.Pick<std::string>({"", "", "h"});

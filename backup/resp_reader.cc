@@ -1,4 +1,4 @@
-#include "cli/copy/resp_reader.h"
+#include "backup/resp_reader.h"
 
 #include <algorithm>
 #include <optional>
@@ -6,7 +6,7 @@
 #include "base/decimal.h"
 #include "base/status_macros.h"
 
-namespace flotilla::cli::copy {
+namespace flotilla::backup {
 
 namespace {
 
@@ -18,14 +18,14 @@ absl::Status NotResp() { return absl::UnavailableError("the reply is not in Redi
 
 }  // namespace
 
-absl::StatusOr<Reply> RespReader::Next() {
+absl::StatusOr<Reply> RespReader::Next(const Sink& sink) {
   budget_ = kMaxReplyBytes;
   Reply reply;
-  FLOTILLA_RETURN_IF_ERROR(Parse(reply, 0));
+  FLOTILLA_RETURN_IF_ERROR(Parse(reply, 0, sink));
   return reply;
 }
 
-absl::Status RespReader::Parse(Reply& reply, int depth) {
+absl::Status RespReader::Parse(Reply& reply, int depth, const Sink& sink) {
   std::string line;
   FLOTILLA_RETURN_IF_ERROR(ReadLine(line));
   if (line.empty() || depth > kMaxReplyDepth) return NotResp();
@@ -41,9 +41,19 @@ absl::Status RespReader::Parse(Reply& reply, int depth) {
   const auto size = static_cast<size_t>(*number);
   reply.kind = type == '$' ? Reply::Kind::kString : Reply::Kind::kArray;
   if (type == '$') return ReadString(size, reply.text);
+  if (sink != nullptr) return PassOn(size, sink);
   FLOTILLA_RETURN_IF_ERROR(Spend(size, sizeof(Reply)));
   reply.elements.resize(size);
-  for (Reply& element : reply.elements) FLOTILLA_RETURN_IF_ERROR(Parse(element, depth + 1));
+  for (Reply& element : reply.elements)
+    FLOTILLA_RETURN_IF_ERROR(Parse(element, depth + 1, nullptr));
+  return absl::OkStatus();
+}
+
+absl::Status RespReader::PassOn(size_t count, const Sink& sink) {
+  for (; count > 0; --count) {
+    FLOTILLA_ASSIGN_OR_RETURN(Reply element, Next());
+    sink(std::move(element));
+  }
   return absl::OkStatus();
 }
 
@@ -89,21 +99,4 @@ absl::StatusOr<Reply> ParseReply(std::string text) {
   return RespReader([](std::string&) { return NotResp(); }, std::move(text)).Next();
 }
 
-HashFields ToFields(Reply array) {
-  HashFields fields;
-  for (size_t i = 0; i + 1 < array.elements.size(); i += 2) {
-    fields.emplace_back(std::move(array.elements[i].text), std::move(array.elements[i + 1].text));
-  }
-  return fields;
-}
-
-absl::StatusOr<FieldPage> ToFieldPage(const Reply& ttl, Reply scan) {
-  if (ttl.number == kTtlOfAbsentKey || scan.text.starts_with("WRONGTYPE")) {
-    return absl::AbortedError("a large hash was deleted or replaced while it was read");
-  }
-  if (scan.elements.size() != 2) return absl::InternalError("HSCAN failed: " + scan.text);
-  const std::string& cursor = scan.elements[0].text;
-  return FieldPage{ToFields(std::move(scan.elements[1])), cursor == "0" ? "" : cursor};
-}
-
-}  // namespace flotilla::cli::copy
+}  // namespace flotilla::backup

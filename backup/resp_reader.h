@@ -1,6 +1,6 @@
 // Parses replies in Redis's protocol, RESP2, within a limit on their size.
-#ifndef FLOTILLA_CLI_COPY_RESP_READER_H_
-#define FLOTILLA_CLI_COPY_RESP_READER_H_
+#ifndef FLOTILLA_BACKUP_RESP_READER_H_
+#define FLOTILLA_BACKUP_RESP_READER_H_
 
 #include <cstdint>
 #include <functional>
@@ -8,9 +8,9 @@
 #include <utility>
 #include <vector>
 
-#include "cli/copy/store.h"
+#include "absl/status/statusor.h"
 
-namespace flotilla::cli::copy {
+namespace flotilla::backup {
 
 struct Reply {
   enum class Kind : uint8_t { kNull, kString, kError, kNumber, kArray };
@@ -26,6 +26,8 @@ class RespReader {
  public:
   // Appends at least one byte to the buffer, or fails.
   using Fill = std::function<absl::Status(std::string& buffer)>;
+  // Takes the elements of an array one at a time, so that the array may have any size.
+  using Sink = std::function<void(Reply element)>;
 
   // A longer string is cut to this size, which still exceeds every cluster's limit on values.
   static constexpr size_t kMaxStringBytes = (8 << 20) + 1;
@@ -34,10 +36,11 @@ class RespReader {
       : fill_(std::move(fill)), buffer_(std::move(buffer)) {}
 
   // The reader is unusable after an error.
-  absl::StatusOr<Reply> Next();
+  absl::StatusOr<Reply> Next(const Sink& sink = nullptr);
 
  private:
-  absl::Status Parse(Reply& reply, int depth);
+  absl::Status Parse(Reply& reply, int depth, const Sink& sink);
+  absl::Status PassOn(size_t count, const Sink& sink);
   absl::Status ReadLine(std::string& line);
   absl::Status ReadString(size_t size, std::string& text);
   absl::Status Spend(size_t count, size_t bytes_each);
@@ -50,14 +53,10 @@ class RespReader {
 };
 
 absl::StatusOr<Reply> ParseReply(std::string text);
-// Converts an array of alternating names and values.
-HashFields ToFields(Reply array);
-// Converts the replies to PTTL and HSCAN on one key. kAborted: it is no hash.
-absl::StatusOr<FieldPage> ToFieldPage(const Reply& ttl, Reply scan);
 
 // PTTL's reply for an absent key.
 inline constexpr int64_t kTtlOfAbsentKey = -2;
 
-}  // namespace flotilla::cli::copy
+}  // namespace flotilla::backup
 
-#endif  // FLOTILLA_CLI_COPY_RESP_READER_H_
+#endif  // FLOTILLA_BACKUP_RESP_READER_H_
