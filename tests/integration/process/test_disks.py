@@ -87,7 +87,7 @@ def test_a_disk_that_is_full_at_a_restart_is_left_by_deletes(
 @pytest.fixture(name="full_cluster")
 def _full_cluster(make_cluster: Callable[..., GrpcCluster],
                   tmp_path: pathlib.Path) -> Iterator[tuple[Node, Wire]]:
-    """Three nodes with users, some keys and a hash, on a disk without a free byte."""
+    """Three nodes with users, some keys, a hash and a list, on a disk without a free byte."""
     with small_disk(tmp_path / "disk", 200) as disk:
         cluster = make_cluster(3, ["--min-free-space=64MiB", "--http.keys"], disk)
         port = add_redis_ports(cluster)[0]
@@ -96,6 +96,7 @@ def _full_cluster(make_cluster: Callable[..., GrpcCluster],
         cluster.start()
         assert Wire(port)("mset", *(f"{{t}}{i // 2}" for i in range(20))) == b"+OK\r\n"
         assert Wire(port)("hset", "{t}hash", "f", "v") == b":1\r\n"
+        assert Wire(port)("rpush", "{t}jobs", *range(1000)) == b":1000\r\n"
         assert Wire(port)("mset", "a", 1, "b", 1, "c", 1) == b"+OK\r\n"
         web.add_users(cluster.nodes[0])
         wait_until(lambda: all((node.data / "RESERVE").stat().st_size == 32 << 20
@@ -118,6 +119,11 @@ def test_what_needs_no_room_works_on_full_disks(full_cluster: tuple[Node, Wire])
     assert [reply[:4] for reply in replies] == [
         b":1\r\n", b"-OOM", b"$4\r\n", b":1\r\n", b"-OOM", b"$4\r\n", b":1\r\n", b":1\r\n",
         b"-OOM", b":1\r\n"]
+    assert wire("lpush", "{t}jobs", "x").startswith(b"-OOM")
+    assert wire("blmove", "{t}jobs", "{t}taken", "left", "left", 0) == b"$1\r\n0\r\n"
+    assert wire("lrem", "{t}taken", 1, 0) == b":1\r\n"
+    assert wire("ltrim", "{t}jobs", 0, 0) == b"+OK\r\n"
+    assert wire("brpop", "{t}jobs", 0).endswith(b"$1\r\n1\r\n")
     transaction: list[list[object]] = [["multi"], ["del", "{t}4"], ["expire", "{t}3", 99], ["exec"]]
     assert wire.pipeline(transaction)[-1] == b"*2\r\n:1\r\n:1\r\n"
     script: list[object] = ["eval", "return redis.call(unpack(ARGV))", 2, "a", "b"]
