@@ -11,7 +11,10 @@ AREAS = ("election", "log", "commit", "reads", "membership", "snapshots", "space
          "wal_recovery", "disk", "apply", "operations", "limits", "splits", "directory", "scans",
          "liveness", "callers", "client", "stops", "restarts", "losses", "promptness", "leftovers",
          "in_place", "rewrites", "sends", "expiry", "commands", "outage", "backup", "scrub",
-         "upgrade", "users", "watches", "leases", "transactions", "redis_scripts", "harness")
+         "upgrade", "users", "watches", "leases", "transactions", "redis_scripts",
+         "trees", "blocking",
+         "databases",
+         "channels", "harness")
 
 
 @dataclasses.dataclass(frozen=True)

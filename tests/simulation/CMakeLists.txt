@@ -270,6 +270,7 @@ flotilla_library(simulation_backup
     backup/recovery_drill.cc
     backup/served_check.cc
     backup/sim_backup_client.cc
+    backup/stored_tree.cc
     backup/tool_faults.cc
     backup/transfers.cc
     backup/write_ledger.cc
@@ -285,6 +286,7 @@ flotilla_library(simulation_backup
     backup/row_collector.h
     backup/served_check.h
     backup/sim_backup_client.h
+    backup/stored_tree.h
     backup/tool_faults.h
     backup/transfers.h
     backup/write_ledger.h

@@ -26,7 +26,10 @@ std::vector<NamedWorld> AllWorlds() {
       {"expiry", store_with({kTtls, kRedis})},
       {"coordination", store_with({kTtls, kLeases, kWatches}), {}, 0, kCoordinationRegressions},
       {"transactions", store_with({kTtls, kTransactions, kSnapshotReads})},
+      {"databases", store_with({kRedis, kScripts, kTransactions, kTtls, kDatabases})},
+      {"collections", store_with({kRedis, kScripts, kCollections})},
       {"users", store_with({kUsers})},
+      {"channels", store_with({kChannels})},
   };
 }
 

@@ -11,6 +11,7 @@
 #include "backup/cluster.h"
 #include "base/coding.h"
 #include "kv/rows/rows.h"
+#include "tests/simulation/backup/stored_tree.h"
 #include "tests/simulation/backup/write_ledger.h"
 
 namespace flotilla::simulation {
@@ -39,25 +40,32 @@ class RowCollector final : public backup::Cluster {
     }
     for (const kv::RestorePage::Key& key : page.keys) {
       FoundKey found{{}, key.version, key.created_version, key.expire_unix_ms};
-      if (key.is_collection()) {
+      if (kv::IsTreeType(key.type)) {
+        const StoredTree tree(key.value, hashes_[kv::DecodeCollectionHead(key.value).value().id]);
+        if (!tree.error.empty()) return absl::InternalError(key.key + ": " + tree.error);
+        if (tree.has_unused_fields) return absl::InternalError(key.key + " has unused pages");
+        found.contents.tree = key.type;
+        for (const std::vector<std::string>& texts : tree.elements)
+          found.contents.texts.insert(found.contents.texts.end(), texts.begin(), texts.end());
+      } else if (key.is_collection()) {
         found.contents.fields = hashes_[kv::DecodeCollectionHead(key.value).value().id];
       } else {
         found.contents.value = key.value;
       }
-      if (!keys_.emplace(key.key, std::move(found)).second) {
+      if (!keys_[page.database].emplace(key.key, std::move(found)).second) {
         return absl::InternalError(key.key + " is restored twice");
       }
     }
     return kv::CommandResult();
   }
 
-  FoundKey Find(const std::string& key) { return keys_[key]; }
+  FoundKey Find(const std::string& key, uint32_t database = 0) { return keys_[database][key]; }
 
  private:
   static absl::Status Unused() { return absl::UnimplementedError("a restore reads nothing"); }
 
   std::map<uint64_t, std::map<std::string, std::string>> hashes_;
-  std::map<std::string, FoundKey> keys_;
+  std::map<uint32_t, std::map<std::string, FoundKey>> keys_;  // by database
 };
 
 }  // namespace flotilla::simulation

@@ -66,7 +66,14 @@ std::optional<FoundKey> ReadServedKey(FaultyCluster& cluster, const std::string&
 
   kv::redis::ReadCall call;
   call.call.commands = {{"pttl", key}};
-  if (row.is_collection()) call.call.commands.push_back({"hgetall", key});
+  const kv::redis::Words reads_by_type[] = {{},
+                                            {"hgetall", key},
+                                            {"lrange", key, "0", "-1"},
+                                            {"sort_ro", key, "alpha"},
+                                            {"zrange", key, "0", "-1", "withscores"},
+                                            {"xrange", key, "-", "+"}};
+  if (row.is_collection())
+    call.call.commands.push_back(reads_by_type[static_cast<size_t>(row.type)]);
   const node::ReadReply more = cluster.Read(cluster.AnyNode(), {.operation = call});
   if (!more.error.ok() || more.result.wrong_shard) return std::nullopt;
   const int64_t ttl = ParseDecimal(ItemsOf(more.result.rows.at(0)).at(0).substr(1)).value_or(0);
@@ -80,6 +87,7 @@ std::optional<FoundKey> ReadServedKey(FaultyCluster& cluster, const std::string&
   }
   const std::vector<std::string> items = ItemsOf(more.result.rows.at(1));
   for (size_t i = 0; i + 1 < items.size(); i += 2) found.contents.fields[items[i]] = items[i + 1];
+  if (kv::IsTreeType(row.type)) found.contents = {.tree = row.type, .texts = items};
   return found;
 }
 

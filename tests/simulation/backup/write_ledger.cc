@@ -1,8 +1,10 @@
 #include "tests/simulation/backup/write_ledger.h"
 
 #include <algorithm>
+#include <span>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
 #include "base/decimal.h"
 #include "kv/rows/rows.h"
@@ -29,17 +31,44 @@ void DrawPlainWrite(const std::string& key, const std::string& number, Random& r
   write.command.operation = kv::Put{key, number, static_cast<uint64_t>(write.ttl.count())};
 }
 
-// A transaction changes several fields, so that half of one shows.
-void DrawHashWrite(const std::string& key, const std::string& number, Random& random,
-                   LedgerWrite& write) {
-  kv::redis::Call call;
-  call.is_transaction = true;
-  auto& fields = write.after.fields;
-  if (write.ttl == WriteLedger::kShortTtl || random.Chance(1, 6)) {
-    call.commands.push_back({"del", key});
-    fields.clear();
-    write.ttl = {};
+// Adds elements, whose names ascend, and removes the oldest ones.
+void DrawTreeCommands(const std::string& key, const std::string& number, Random& random,
+                      KeyContents& after, kv::redis::Call& call) {
+  using enum kv::ValueType;
+  const kv::ValueType type = std::map<char, kv::ValueType>{
+      {'l', kList},
+      {'s', kSet},
+      {'z', kSortedSet},
+      {'x', kStream}}.at(key[0]);
+  kv::redis::Words add{type == kList ? "rpush" : key.substr(0, 1) + "add", key};
+  std::vector<std::string> texts;
+  for (uint64_t i = 0, count = type == kStream ? 1 : random.Between(1, 9); i < count; ++i) {
+    texts = {absl::StrFormat("%5s.%d", number, i)};
+    if (type == kSortedSet) texts.insert(texts.begin(), number);
+    if (type == kStream) texts = {number + "-1", "f", number};
+    add.insert(add.end(), texts.begin(), texts.end());
+    if (type == kSortedSet) std::ranges::reverse(texts);
+    after.texts.insert(after.texts.end(), texts.begin(), texts.end());
   }
+  after.tree = type;
+  call.commands.push_back(add);
+  const size_t size = after.texts.size() / texts.size();
+  if (size == 1 || random.Chance(4, 5)) return;
+  const size_t removed = type == kSet ? 1 : random.Between(1, size - 1);
+  const std::string kept = std::to_string(size - removed);
+  if (type == kList) call.commands.push_back({"ltrim", key, "-" + kept, "-1"});
+  if (type == kSet) call.commands.push_back({"srem", key, after.texts[0]});
+  if (type == kSortedSet)
+    call.commands.push_back({"zremrangebyrank", key, "0", absl::StrCat("-", size - removed + 1)});
+  if (type == kStream) call.commands.push_back({"xtrim", key, "maxlen", kept});
+  after.texts.erase(after.texts.begin(),
+                    after.texts.begin() + static_cast<ptrdiff_t>(removed * texts.size()));
+}
+
+// A transaction changes several fields, so that half of one shows.
+void DrawHashCommands(const std::string& key, const std::string& number, Random& random,
+                      KeyContents& after, kv::redis::Call& call) {
+  auto& fields = after.fields;
   const std::string added = absl::StrCat("f", random.Below(6));
   const std::string removed = absl::StrCat("f", random.Below(12));
   call.commands.push_back({"hset", key, added, number, "last", number});
@@ -47,7 +76,19 @@ void DrawHashWrite(const std::string& key, const std::string& number, Random& ra
   fields[added] = number;
   fields["last"] = number;
   fields.erase(removed);
-  if (const auto ttl = DrawTtl(random); ttl.count() > 0 && random.Chance(1, 2)) {
+}
+
+void DrawCollectionWrite(const std::string& key, const std::string& number, Random& random,
+                         LedgerWrite& write) {
+  const bool is_hash = key.starts_with('h');
+  kv::redis::Call call;
+  call.is_transaction = true;
+  if (write.ttl == WriteLedger::kShortTtl || random.Chance(1, is_hash ? 6 : 40)) {
+    call.commands.push_back({"del", key});
+    write = {};
+  }
+  (is_hash ? DrawHashCommands : DrawTreeCommands)(key, number, random, write.after, call);
+  if (const auto ttl = DrawTtl(random); ttl.count() > 0 && random.Chance(1, is_hash ? 2 : 8)) {
     call.commands.push_back({"pexpire", key, std::to_string(ttl.count())});
     write.ttl = ttl;
   }
@@ -61,6 +102,13 @@ bool CanLeave(const LedgerWrite& write, const FoundKey& found) {
 
 // Each field of a hash must be from a write that set it, and none later than the one in "last".
 bool CanLeaveWithGaps(const std::vector<LedgerWrite>& writes, size_t least, const FoundKey& found) {
+  if (!found.contents.texts.empty()) {
+    // Of another collection, only the newest element is known.
+    return std::ranges::any_of(std::span(writes).subspan(std::min(least + 1, writes.size())),
+                               [&found](const LedgerWrite& write) {
+                                 return write.after.texts.back() == found.contents.texts.back();
+                               });
+  }
   const auto& fields = found.contents.fields;
   const auto number_of = [](const std::string& value) {
     return static_cast<size_t>(ParseDecimal(value).value_or(0));
@@ -79,7 +127,8 @@ std::string DescribeFound(const FoundKey& found) {
   if (!found.contents.exists()) return "nothing";
   return absl::StrCat(found.contents.value.value_or(""),
                       absl::StrJoin(found.contents.fields, " ", absl::PairFormatter("=")),
-                      " of version ", found.version, " and expiry ", found.expire_unix_ms);
+                      absl::StrJoin(found.contents.texts, " "), " of version ", found.version,
+                      " and expiry ", found.expire_unix_ms);
 }
 
 }  // namespace
@@ -88,9 +137,11 @@ WriteLedger::WriteLedger(Random& random) {
   for (const char* kind : {"c", "p", "h"}) {
     for (int i = 0; i < 4; ++i) {
       keys_.push_back(absl::StrCat(kind, i, "-", random.Below(1'000)));
-      writes_.try_emplace(keys_.back());
     }
   }
+  for (const char* kind : {"l", "s", "z", "x"})
+    keys_.push_back(absl::StrCat(kind, random.Below(1'000)));
+  for (const std::string& key : keys_) writes_.try_emplace(key);
 }
 
 void WriteLedger::AddWrite(const std::string& key, Duration now, Random& random) {
@@ -104,7 +155,7 @@ void WriteLedger::AddWrite(const std::string& key, Duration now, Random& random)
   } else if (key.starts_with('p')) {
     DrawPlainWrite(key, number, random, write);
   } else {
-    DrawHashWrite(key, number, random, write);
+    DrawCollectionWrite(key, number, random, write);
   }
   write.sent = now;
   write.command.identity.sequence = writes.size() + 1;

@@ -24,8 +24,11 @@ namespace flotilla::simulation {
 struct KeyContents {
   std::optional<std::string> value;
   std::map<std::string, std::string> fields;
+  // The type of any other collection, and its elements as a reply has them.
+  std::optional<kv::ValueType> tree{};
+  std::vector<std::string> texts{};
 
-  bool exists() const { return value.has_value() || !fields.empty(); }
+  bool exists() const { return value.has_value() || !fields.empty() || tree.has_value(); }
   friend bool operator==(const KeyContents&, const KeyContents&) = default;
 };
 
@@ -61,7 +64,8 @@ class WriteLedger {
     Duration acknowledged = Duration::max();
   };
 
-  // Makes counters, plain keys and hashes, whose names begin with c, p and h.
+  // Makes counters, plain keys and hashes, whose names begin with c, p and h, and one key
+  // of each other type: l, s, z and x.
   explicit WriteLedger(Random& random);
 
   const std::vector<std::string>& keys() const { return keys_; }

@@ -5,11 +5,17 @@ flotilla_library(simulation_store_checks
     checkers/call_checker.cc
     checkers/outcome_checker.cc
     checkers/watch_checker.cc
+    model/bit_model.cc
+    model/command_model.cc
+    model/list_model.cc
     model/native_model.cc
     model/permissions.cc
     model/redis_model.cc
     model/resp_text.cc
+    model/set_model.cc
+    model/sorted_set_model.cc
     model/step_run.cc
+    model/stream_model.cc
     model/timeline.cc
     oracle/committed_log.cc
     oracle/key_oracle.cc
@@ -24,6 +30,7 @@ flotilla_library(simulation_store_checks
     checkers/outcome_checker.h
     checkers/watch_checker.h
     model/change_history.h
+    model/command_model.h
     model/native_model.h
     model/permissions.h
     model/redis_model.h
@@ -51,8 +58,11 @@ flotilla_library(simulation_store
   SOURCES
     callers/administrator.cc
     callers/backups.cc
+    callers/blocking_actions.cc
     callers/caller.cc
     callers/callers.cc
+    callers/collection_draws.cc
+    callers/channel_actions.cc
     callers/command_draws.cc
     callers/http_actions.cc
     callers/http_messages.cc

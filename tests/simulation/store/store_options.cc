@@ -17,9 +17,10 @@ using std::chrono::milliseconds;
 std::set<Feature> DrawFeatures(Random& random, const std::set<Feature>& focus) {
   using enum Feature;
   constexpr std::pair<Feature, uint64_t> kPercents[] = {
-      {kTtls, 70},          {kRedis, 60},    {kScripts, 45},  {kHttp, 30},  {kTransactions, 70},
-      {kSnapshotReads, 50}, {kLeases, 50},   {kWatches, 60},  {kUsers, 25}, {kBackups, 20},
-      {kSettings, 25},      {kManyKeys, 10}, {kScrubbing, 20}};
+      {kTtls, 70},         {kRedis, 60},         {kScripts, 45},  {kHttp, 30},
+      {kTransactions, 70}, {kSnapshotReads, 50}, {kLeases, 50},   {kWatches, 60},
+      {kUsers, 25},        {kBackups, 20},       {kSettings, 25}, {kManyKeys, 10},
+      {kScrubbing, 20},    {kCollections, 55},   {kChannels, 35}, {kDatabases, 25}};
   std::set<Feature> features = focus;
   features.insert(kKeys);
   for (const auto& [feature, percent] : kPercents) {
@@ -37,6 +38,9 @@ void DrawKeys(Random& random, StoreOptions& options) {
     const std::string tag = groups.back().Key("");
     options.slots.push_back({"a/" + tag, "b/" + tag, "c/" + tag, "a/" + tag + "x"});
     for (const std::string& key : options.slots.back()) options.all_keys.push_back(key);
+    if (!options.Has(Feature::kCollections)) continue;
+    for (const size_t i : {1, 2})
+      options.all_keys.push_back(QueueKeyBeside(options.slots.back()[i]));
   }
   const size_t tags = random.Chance(1, 2) ? 1 : groups.size();
   for (uint64_t left = options.Has(Feature::kManyKeys) ? random.Between(70, 140) : 0; left > 0;
@@ -101,6 +105,10 @@ void DrawSizes(Random& random, StoreOptions& options) {
 }
 
 }  // namespace
+
+uint32_t StoreOptions::DrawDatabase(Random& random) const {
+  return Has(Feature::kDatabases) && random.Chance(1, 2) ? kSecondDatabase : 0;
+}
 
 StoreOptions StoreOptions::Draw(const RunRequest& request, const std::set<Feature>& focus) {
   Random random = SimWorld(request.seed).Stream("store options");

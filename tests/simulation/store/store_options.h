@@ -28,17 +28,24 @@ enum class Feature {
   kSettings,
   kManyKeys,
   kScrubbing,
+  kCollections,
+  kChannels,
+  kDatabases,
 };
 
 // Every key begins with one of these, and permissions name them.
 inline constexpr const char* kKeyPrefixes[] = {"a/", "b/", "c/"};
 inline constexpr std::chrono::seconds kShortRetentionMax{6};
 
+// For the second and third key of a slot: a key on which one action at a time blocks its clients.
+inline std::string QueueKeyBeside(const std::string& key) { return key + "q"; }
+
 struct StoreOptions {
   // The features in `focus` are on, and the others are so less often than usual.
   static StoreOptions Draw(const RunRequest& request, const std::set<Feature>& focus);
 
   bool Has(Feature feature) const { return features.contains(feature); }
+  uint32_t DrawDatabase(Random& random) const;
 
   std::set<Feature> features;
   ClusterWorldOptions cluster;

@@ -290,7 +290,8 @@ std::vector<uint64_t> StoreWorld::Regime() const {
 // Situations that are rare enough to be lost by a change to the world.
 constexpr std::string_view kRareSituations =
     "backup.point_checked call.batch_undone call.in_cluster_wide_session call.denied call.refused "
-    "call.unknown "
+    "call.unknown channel.message_missed "
+    "blocking.hung_up blocking.timed_out "
     "cluster.link_stays_broken cluster.membership_changed cluster.settings_changed "
     "cluster.shard_split cluster.transferred error.REASON_DISK_FULL error.REASON_TXN_CONFLICT "
     "error.REASON_QUOTA_EXCEEDED error.REASON_RATE_LIMITED lock.served_in_order redis.moved "
@@ -302,7 +303,7 @@ constexpr std::string_view kRareSituations =
     "redis.split_with_reservation redis.watch_broke redis.watch_held snapshot.hold_lapsed "
     "snapshot.hold_met_locks snapshot.split_with_hold snapshot.turn_shared snapshot.write_waited "
     "txn.aborted txn.answer_refused_by_session txn.answer_replayed txn.answered_without_writes "
-    "txn.commit_shared "
+    "txn.commit_shared redis.members_paged tree.pages_dropped tree.three_levels "
     "txn.committed_at_once txn.committed_in_three_shards txn.condition_false_in_participant "
     "txn.copy_of_record_forgotten txn.decided_by_next_leader txn.decided_in_child "
     "txn.expired_under_intent txn.expired_under_shared_lock txn.finished_in_child "

@@ -42,6 +42,18 @@ kv::Operation OperationOfVersion3(uint64_t choice, const kv::Condition& never) {
   return operations[choice % operations.size()];
 }
 
+// The newer command follows an older one. Only with `creates` does it change a key.
+kv::redis::Call CallOfVersion4(uint64_t choice, const std::string& key, bool creates) {
+  const std::vector<kv::redis::Words> reads = {
+      {"llen", key},     {"scard", key},      {"zcard", key},  {"xlen", key},
+      {"bitcount", key}, {"hrandfield", key}, {"sort_ro", key}};
+  const std::vector<kv::redis::Words> writes = {
+      {"rpush", key, "a", "b"},     {"sadd", key, "a"},        {"zadd", key, "1", "a"},
+      {"xadd", key, "*", "a", "b"}, {"setbit", key, "1", "1"}, {"copy", key, "{" + key + "}"}};
+  const std::vector<kv::redis::Words>& all = creates ? writes : reads;
+  return {.commands = {{"exists", key}, all[choice % all.size()]}};
+}
+
 }  // namespace
 
 NewerRequests::NewerRequests(HealingCluster& cluster)
@@ -66,6 +78,8 @@ NewerRequests::Request NewerRequests::Make(uint64_t kind, const std::string& key
       return {2, kv::Command{.keyspace = kv::kSystemKeyspace, .operation = kv::Put{key, "v"}},
               true};
     case 1:
+      if (brief_ms % 3 == 0)
+        return {4, kv::Command{.keyspace = 1, .operation = kv::CompareAndSwap{never, "v"}}};
       return {2, CommandOf(kv::CompareAndSwap{never, "v", brief_ms})};
     case 2:
       if (brief_ms % 2 == 0) return {3, CommandOf(OperationOfVersion3(brief_ms / 2, never))};
@@ -79,6 +93,9 @@ NewerRequests::Request NewerRequests::Make(uint64_t kind, const std::string& key
                                          : kv::Txn{.conditions = {always}, .otherwise = branch})};
     }
     case 4:
+      if (brief_ms % 2 == 0)
+        return {4, kv::ReadRequest{
+                       .operation = kv::redis::ReadCall{CallOfVersion4(brief_ms / 2, key, false)}}};
       return {2, kv::ReadRequest{.operation = kv::redis::ReadCall{{.commands = {{"get", key}}}}}};
     case 5:
       return {2, kv::ReadRequest{.operation = kv::ScanPage{.count_only = true,
@@ -91,6 +108,7 @@ NewerRequests::Request NewerRequests::Make(uint64_t kind, const std::string& key
     case 8:
       return {3, CommandOf(far), true};
     case 9:
+      if (brief_ms % 2 == 0) return {4, CommandOf(CallOfVersion4(brief_ms / 2, key, true))};
       return {2, CommandOf(kv::redis::Call{.commands = {{"set", key, "v"}}}), true};
     default:
       // A hash that outlasts its cluster version must get an owner row.

@@ -8,6 +8,7 @@
 #include "kv/cluster_version.h"
 #include "kv/command.h"
 #include "kv/formats.h"
+#include "kv/rows/rows.h"
 
 namespace flotilla::simulation {
 
@@ -40,7 +41,9 @@ uint32_t VersionOfCommand(std::string_view command) {
   Decoder in(command);
   in.Fixed8();
   const uint32_t of_format = FirstWith(kFirstVersionOnly, in.Fixed8());
-  const uint32_t of_keyspace = in.Varint() == 0 ? 1 : 2;
+  const uint64_t keyspace = in.Varint();
+  const uint32_t of_named = keyspace == kv::kSystemKeyspace ? 2 : 4;
+  const uint32_t of_keyspace = keyspace == 0 ? 1 : of_named;
   in.Varint();
   for (int left = in.Fixed8() == 0 ? 0 : kNumbersOfASession; left > 0; --left) in.Varint();
   const uint32_t of_tag = FirstWith(kOperationTags, in.Fixed8());
@@ -109,6 +112,9 @@ uint32_t VersionOfRow(std::string_view key, std::string_view value) {
   if (key == "\1s") return FirstWithHeader(kShardRowVersions, value);
   if (key == "\1p") return 3;
   const bool is_hash = value.starts_with(static_cast<char>(kv::Format::kHashRow));
+  if (key.front() == 0x10 && is_hash && kv::IsTreeType(kv::DecodeDataRow(value).value().type))
+    return 4;
+  if (key.front() == 0x16 && kv::DecodeDroppedPages(value).has_value()) return 4;
   switch (key.front()) {
     case 0x02:  // a session
     case 0x10:  // a key

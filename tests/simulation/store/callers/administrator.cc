@@ -119,6 +119,7 @@ v1::ChangeAccessRequest Administrator::ChangeOfRole(const std::string& role) {
   right.first = random_.Pick<v1::Permission>(
       {v1::PERMISSION_READ, v1::PERMISSION_WRITE, v1::PERMISSION_WRITE, v1::PERMISSION_ADMINISTER});
   if (random_.Chance(2, 3)) right.second = kKeyPrefixes[random_.Below(std::size(kKeyPrefixes))];
+  right.second = NameIn(context_.options.DrawDatabase(random_), right.second);
   const uint64_t choice = granted == now.roles.end() ? 0 : random_.Below(8);
   if (choice == 7) {
     request.set_change(v1::ACCESS_CHANGE_REMOVE_ROLE);
@@ -130,7 +131,8 @@ v1::ChangeAccessRequest Administrator::ChangeOfRole(const std::string& role) {
   }
   v1::Grant& grant = *request.mutable_role()->add_grants();
   grant.set_permission(right.first);
-  grant.set_prefix(right.second);
+  grant.set_prefix(KeyOfName(right.second));
+  grant.set_database(DatabaseOf(right.second));
   return request;
 }
 

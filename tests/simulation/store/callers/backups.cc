@@ -13,6 +13,7 @@
 #include "tests/simulation/backup/sim_backup_client.h"
 #include "tests/simulation/backup/tool_faults.h"
 #include "tests/simulation/machine/sim_leveldb.h"
+#include "tests/simulation/store/model/resp_text.h"
 
 namespace flotilla::simulation::store {
 
@@ -20,13 +21,24 @@ namespace {
 
 constexpr char kDirOfBackups[] = "/backup";
 
+KeyContents ContentsOfKey(const StoredKey& key) {
+  const ModelFields& fields = key.fields;
+  if (fields.list == nullptr) return {.value = key.value};
+  if (fields.type == kv::ValueType::kHash)
+    return {.fields = {fields.list->begin(), fields.list->end()}};
+  KeyContents contents{.tree = fields.type};
+  for (const auto& [name, more] : *fields.list) {
+    contents.texts.push_back(name);
+    if (fields.type == kv::ValueType::kSortedSet) contents.texts.push_back(more);
+    for (const std::string& text : RespTexts(more)) contents.texts.push_back(text);
+  }
+  return contents;
+}
+
 // A restore leaves leased keys out.
 bool IsRestoredAs(const KeyState& state, const FoundKey& found) {
   if (state == nullptr || !state->lease.empty()) return !found.contents.exists();
-  KeyContents contents{.value = state->value};
-  if (state->fields.list != nullptr)
-    contents = {.fields = {state->fields.list->begin(), state->fields.list->end()}};
-  return found.contents == contents && found.version == state->version &&
+  return found.contents == ContentsOfKey(*state) && found.version == state->version &&
          found.created_version == state->created_version &&
          std::cmp_equal(found.expire_unix_ms, state->expire_unix_ms);
 }
@@ -35,8 +47,11 @@ std::string CheckRestored(const CallerContext& context, RowCollector& rows, cons
                           const Moment& ended, WallTime time) {
   const Timeline& timeline = context.oracle.timeline();
   std::map<std::string, std::set<size_t>> positions;
-  for (const std::string& key : context.options.all_keys) {
-    const FoundKey found = rows.Find(key);
+  std::vector<std::string> names = context.options.all_keys;
+  for (const std::string& key : context.options.all_keys)
+    names.push_back(NameIn(kSecondDatabase, key));
+  for (const std::string& key : names) {
+    const FoundKey found = rows.Find(KeyOfName(key), DatabaseOf(key));
     for (size_t at = begun.position; at <= ended.position; ++at) {
       const KeyState state = timeline.At(key, at);
       // The shard's clock stands still while it has no leader, but a restore goes by the wall

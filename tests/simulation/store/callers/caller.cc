@@ -13,7 +13,7 @@ CommandDraws Caller::DrawAcrossSlots() const {
   std::vector<std::string> keys;
   for (size_t i = 0; i < context.options.slots[0].size(); ++i)
     keys.push_back(random.Pick(context.options.slots)[i]);
-  return {context, keys, hurries};
+  return {context, keys, hurries, endpoint.database};
 }
 
 std::function<void(Caller&)> Concurrently(std::function<void(Caller&)> action) {
@@ -54,7 +54,8 @@ std::vector<std::string> Caller::KeysIn(const KeyRange& range) const {
   return keys;
 }
 
-void Caller::SetTimeout(v1::RequestHeader& header) const {
+void Caller::FillHeader(v1::RequestHeader& header) const {
+  if (endpoint.database != 0) header.set_keyspace(std::to_string(endpoint.database));
   header.set_timeout_ms(context.run.safety_phase ? 100U << random.Below(5) : 5'000);
 }
 
@@ -94,7 +95,7 @@ void AddStaleRows(Request& request, const SeenRows& rows, uint64_t lag_ms) {
       if (!IsPastDeadline(run, seen.first) || !seen.second->key().empty())
         SeeRow(run, seen.first, *seen.second);
     });
-    chain.stale_key = seen.first;
+    chain.stale_key = NameIn(chain.context.database, seen.first);
     chain.stale_since = request.sent().time - request.context().time.LongestTime(lag_ms);
   }
 }

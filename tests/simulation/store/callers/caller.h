@@ -31,13 +31,15 @@ struct Caller {
     return std::make_shared<Request>(context, endpoint, std::move(text));
   }
   // Draws the arguments of a call on the keys of one slot, or of any.
-  CommandDraws DrawInSlot() const { return {context, random.Pick(context.options.slots), hurries}; }
+  CommandDraws DrawInSlot() const {
+    return {context, random.Pick(context.options.slots), hurries, endpoint.database};
+  }
   CommandDraws DrawAcrossSlots() const;
   // Crosses slots at times, if the run has transactions.
   CommandDraws DrawAtomic() const;
   // Returns the keys in the range that callers may ever write.
   std::vector<std::string> KeysIn(const KeyRange& range) const;
-  void SetTimeout(v1::RequestHeader& header) const;
+  void FillHeader(v1::RequestHeader& header) const;
   // Prefers nodes that are up.
   NodeIndex AnyNode() const;
   // Runs `then` after a pause in which other callers' writes, or a fault, may come between.
@@ -63,12 +65,15 @@ struct Action {
   Feature feature;
   uint64_t weight;
   std::function<void(Caller&)> perform;
+  bool runs_in_any_database = false;
 };
 
 std::vector<Action> NativeActions();
 std::vector<Action> ScanActions();
 std::vector<Action> RedisActions();
 std::vector<Action> RedisNodeActions();
+std::vector<Action> BlockingActions();
+std::vector<Action> ChannelActions();
 std::vector<Action> HttpActions();
 
 // --- Parts that several kinds of actions use. ---

@@ -23,12 +23,25 @@ void Inspect(Caller& caller) {
       [&caller](const grpc::Status& status, const auto&) { caller.done(status.ok()); });
 }
 
+std::vector<Action> InAnyDatabase(std::vector<Action> actions) {
+  for (Action& action : actions) action.runs_in_any_database = true;
+  return actions;
+}
+
+void PerformAction(const Action& action, Caller& caller) {
+  caller.endpoint.database =
+      action.runs_in_any_database ? caller.context.options.DrawDatabase(caller.random) : 0;
+  action.perform(caller);
+}
+
 }  // namespace
 
 Callers::Callers(CallerContext& context)
     : context_(context), actions_{{"inspection", Feature::kKeys, 2, Inspect}} {
-  for (const std::vector<Action>& some : {NativeActions(), ScanActions(), RedisActions(),
-                                          RedisNodeActions(), HttpActions(), leases_.Actions()}) {
+  for (const std::vector<Action>& some :
+       {InAnyDatabase(NativeActions()), InAnyDatabase(ScanActions()), InAnyDatabase(RedisActions()),
+        InAnyDatabase(RedisNodeActions()), InAnyDatabase(BlockingActions()), ChannelActions(),
+        HttpActions(), leases_.Actions()}) {
     for (const Action& action : some) {
       if (context.options.Has(action.feature)) actions_.push_back(action);
     }
@@ -63,14 +76,14 @@ void Callers::Act(Actor& actor) {
     if (context_.options.Has(Feature::kUsers)) LogIn(caller, context_.logins[0]);
     caller.hurries = false;
     caller.endpoint.node = actor.demand->node;
-    return actor.demand->action->perform(caller);
+    return PerformAction(*actor.demand->action, caller);
   }
   if (context_.run.world.now() < rest_until_) return OnDone(actor, false);
   if (context_.options.Has(Feature::kUsers) && random_.Chance(1, 6))
     LogIn(caller, random_.Chance(1, 3) ? context_.logins[0] : random_.Pick(context_.logins));
   if (random_.Chance(1, caller.hurries ? 10 : 100)) caller.hurries = !caller.hurries;
   caller.endpoint.node = caller.AnyNode();
-  random_.Pick(mix_)->perform(caller);
+  PerformAction(*random_.Pick(mix_), caller);
 }
 
 // Callers pause until the same moments, so that they meet although most calls are short.

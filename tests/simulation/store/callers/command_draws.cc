@@ -23,7 +23,10 @@ namespace {
 //   N, D      an amount: whole, with a fraction
 //   I, O      an index, an offset
 //   S, M      a TTL in seconds, in milliseconds; with AT, the time of its end
+//   G, Y      the offset of a bit, the type of a bit field
 //   MANY      more fields than a shard reaps at once
+//
+// collection_draws.cc has further ones.
 constexpr std::string_view kWritePatterns[] = {
     "set K V",
     "set A V ex,S|px,M|exat,SAT|pxat,MAT|keepttl",
@@ -52,6 +55,10 @@ constexpr std::string_view kWritePatterns[] = {
     "hdel H F |F |F,F,F",
     "hincrby H F N",
     "hincrby,H,F,N|hincrbyfloat,H,F,D",
+    "copy A|H A |replace",
+    "setbit,K,G,0|setbit,K,G,1|setbit,K,512,1|bitop,not,A,K",
+    "bitop and|or|xor A K |A ||A",
+    "bitfield K |overflow,sat|overflow,fail set,Y,G,200|incrby,Y,G,-9|incrby,Y,#1,100 |get,Y,G",
 };
 constexpr std::string_view kReadPatterns[] = {
     "get K",
@@ -65,6 +72,9 @@ constexpr std::string_view kReadPatterns[] = {
     "hmget H F |F |F",
     "hlen|hgetall|hkeys|hvals H",
     "hscan H 0 count 1000 |match,f*|match,1*",
+    "hrandfield H |2|-3|200|2,withvalues|-3,withvalues",
+    "getbit,K,G|bitfield_ro,K,get,Y,G|bitcount,K|bitcount,K,I,I|bitcount,K,G,I,bit",
+    "bitpos K 0|1 |I|I,I|G,I,bit",
 };
 // A shard runs these at one instant, so the key never keeps the far deadline.
 constexpr std::string_view kFarPatterns[] = {
@@ -83,6 +93,8 @@ std::string_view AnyText(Random& random, std::initializer_list<std::string_view>
 }  // namespace
 
 std::vector<Words> CommandDraws::Commands(bool is_atomic) {
+  if (context_.options.Has(Feature::kCollections) && random_.Chance(1, 2))
+    return CollectionCommands(is_atomic);
   if (hurries_ && HasTtls() && random_.Chance(1, 2))
     return {Expand("set A V px M"), Expand("hset H F V"), Expand("pexpire H M")};
   // One hash replaces another.
@@ -117,9 +129,10 @@ void CommandDraws::AddWrite(std::vector<Words>& commands, bool is_atomic) {
   do {
     write = Expand(AnyOf<std::string_view>(random_, kWritePatterns));
   } while (!HasTtls() && std::exchange(ttl_ms_, 0) != 0);
-  const std::string& key = write[write[0].starts_with("rename") ? 2 : 1];
+  const Words keys = KeysOfCommand(write);
+  const std::string& key = keys[write[0].starts_with("rename") || write[0] == "copy" ? 1 : 0];
   const bool checks = random_.Chance(1, 2);
-  if (checks && random_.Chance(1, 2)) commands.push_back({"pttl", write[1]});
+  if (checks && random_.Chance(1, 2)) commands.push_back({"pttl", keys[0]});
   commands.push_back(write);
   if (!checks) return;
   commands.push_back({random_.Chance(2, 3) ? "pttl" : "pexpiretime", key});
@@ -129,12 +142,14 @@ void CommandDraws::AddWrite(std::vector<Words>& commands, bool is_atomic) {
 
 Words CommandDraws::Expand(std::string_view pattern) {
   Words words;
+  present_ = {};
   const std::vector<std::string> choices = absl::StrSplit(std::string(pattern), ' ');
   for (const std::string& choice : choices) {
     const std::vector<std::string> alternatives = absl::StrSplit(choice, '|');
     const std::vector<std::string> tokens =
         absl::StrSplit(random_.Pick(alternatives), ',', absl::SkipEmpty());
     for (const std::string& token : tokens) {
+      if (AddCollectionWords(token, words)) continue;
       if (token != "MANY") {
         words.push_back(words.empty() ? token : Word(token));
         continue;
@@ -149,13 +164,15 @@ Words CommandDraws::Expand(std::string_view pattern) {
 std::string CommandDraws::Word(std::string_view token) {
   if (token == "K") return Key(0);
   if (token == "H") return Key(1);
-  if (token == "A") return random_.Pick(keys_);
+  if (token == "A") return AnyKey();
   if (token == "V") return Value();
   if (token == "F") return std::string(AnyText(random_, {"f", "f", "f1", "f1", "f2", "7", ""}));
   if (token == "N") return random_.Chance(1, 20) ? "1.5" : std::to_string(Amount());
   if (token == "D")
     return std::string(AnyText(random_, {"0.5", "-0.5", "1.25", "-1", "10", "2e3", "inf", "v"}));
   if (token == "I") return std::to_string(static_cast<int64_t>(random_.Below(13)) - 6);
+  if (token == "G") return std::to_string(random_.Below(50));
+  if (token == "Y") return std::string(AnyText(random_, {"u1", "u8", "i8", "i5", "u13", "i32"}));
   if (token == "O")
     return std::string(AnyText(random_, {"0", "0", "1", "3", "9", "60", "63", "-1"}));
   if (token[0] == 'S' || token[0] == 'M') return Time(token);
@@ -205,7 +222,8 @@ KeyRange CommandDraws::Range() {
 StoredKey CommandDraws::RecentState(const std::string& key) {
   const Timeline& timeline = context_.oracle.timeline();
   const size_t age = random_.Chance(4, 5) ? 0 : random_.Below(30);
-  const KeyState state = timeline.At(key, timeline.size() - std::min(age, timeline.size()));
+  const KeyState state =
+      timeline.At(NameIn(database_, key), timeline.size() - std::min(age, timeline.size()));
   return state == nullptr ? StoredKey() : *state;
 }
 
@@ -301,7 +319,7 @@ v1::PipelineOperation CommandDraws::Transaction(bool may_cross_slots) {
   count.set_start_key(range.from);
   count.set_end_key(range.to);
   count.set_count(std::ranges::count_if(context_.options.all_keys, [&](const std::string& key) {
-    return range.Contains(key) && context_.oracle.timeline().Newest(key) != nullptr;
+    return range.Contains(key) && NewestState(key) != nullptr;
   }));
   return operation;
 }

@@ -6,6 +6,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -24,11 +25,16 @@ class CommandDraws {
  public:
   static constexpr std::chrono::milliseconds kTtlMax{4000};
 
-  CommandDraws(CallerContext& context, std::vector<std::string> keys, bool hurries)
-      : context_(context), keys_(std::move(keys)), hurries_(hurries) {}
+  CommandDraws(CallerContext& context, std::vector<std::string> keys, bool hurries,
+               uint32_t database = 0)
+      : context_(context), keys_(std::move(keys)), hurries_(hurries), database_(database) {}
 
   // `is_atomic` says that either all commands run or none.
   std::vector<Words> Commands(bool is_atomic = false);
+  // Commands on one list, set, sorted set or stream, which they first create if need be.
+  std::vector<Words> CollectionCommands(bool is_atomic);
+  // One that is atomic even if its keys are in several slots.
+  Words CommandOnSeveralKeys();
   // The patterns are explained beside their tables.
   Words Expand(std::string_view pattern);
 
@@ -37,7 +43,8 @@ class CommandDraws {
   v1::Condition Condition();
 
   const std::vector<std::string>& keys() const { return keys_; }
-  const std::string& AnyKey() { return random_.Pick(keys_); }
+  // Prefers keys without a tree, so that those last for a while.
+  const std::string& AnyKey();
   // It contains at least one key that callers write.
   KeyRange Range();
   std::string Value();
@@ -50,6 +57,16 @@ class CommandDraws {
   void AddWrite(std::vector<Words>& commands, bool is_atomic);
   std::string Word(std::string_view token);
   const std::string& Key(size_t likely) { return random_.Chance(2, 3) ? keys_[likely] : AnyKey(); }
+  KeyState NewestState(const std::string& key) const {
+    return context_.oracle.timeline().Newest(NameIn(database_, key));
+  }
+  ModelFields FieldsOf(const std::string& key) const;
+  // Returns false if the token is none of those in collection_draws.cc.
+  bool AddCollectionWords(std::string_view token, Words& words);
+  std::optional<std::string> CollectionWord(std::string_view token);
+  std::string KeyOfType(kv::ValueType type);
+  std::string NewElement();
+  std::string NewScore();
   int64_t Amount();
   int64_t TtlMillis();
   std::string Time(std::string_view token);
@@ -61,7 +78,10 @@ class CommandDraws {
   Random& random_ = context_.random;
   const std::vector<std::string> keys_;
   const bool hurries_;
-  int64_t ttl_ms_ = 0;  // the last one drawn
+  const uint32_t database_;  // whose keys suggest the arguments
+  int64_t ttl_ms_ = 0;       // the last one drawn
+  std::string subject_;      // the key of CollectionCommands
+  ModelFields present_;      // of the first collection in the pattern; arguments often come from it
 };
 
 }  // namespace flotilla::simulation::store

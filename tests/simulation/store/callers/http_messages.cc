@@ -21,12 +21,18 @@ using nlohmann::json;
 v1::KeyValue RowOfJson(const json& shown) {
   v1::KeyValue row;
   row.set_key(shown.value("key", ""));
-  if (shown.contains("value") && !shown["value"].is_null())
-    row.set_value(shown["value"].get<std::string>());
+  const json value = shown.value("value", json());
+  if (value.is_string()) row.set_value(value.get<std::string>());
+  if (value.is_object())
+    absl::Base64Unescape(value.at("base64").get<std::string>(), row.mutable_value());
   row.set_version(shown.at("version").get<uint64_t>());
   row.set_created_version(kUnseenVersion);
   row.set_expire_time_ms(shown.value("expire_time_ms", uint64_t{0}));
   row.set_is_hash(shown.value("is_hash", false));
+  for (int type = 0; type <= v1::ValueType_MAX; ++type) {
+    if (shown.value("value_type", "") == kv::RedisName(static_cast<kv::ValueType>(type)))
+      row.set_value_type(static_cast<v1::ValueType>(type));
+  }
   row.set_is_leased(shown.value("is_leased", false));
   return row;
 }

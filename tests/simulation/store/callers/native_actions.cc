@@ -61,7 +61,7 @@ class NativeCall : public std::enable_shared_from_this<NativeCall> {
         done_(std::move(done)),
         request_(caller.Begin(operation_.ShortDebugString() + " " + lease_)) {
     DeclareKeys(*request_, operation_);
-    caller_.SetTimeout(HeaderOf(operation_));
+    caller_.FillHeader(HeaderOf(operation_));
     HeaderOf(operation_)
         .set_timeout_ms(HeaderOf(operation_).timeout_ms() + operation_.lock().wait_ms());
   }
@@ -75,7 +75,7 @@ class NativeCall : public std::enable_shared_from_this<NativeCall> {
     open.mutable_open_session()->set_all_shards(is_cluster_wide_);
     if (!is_cluster_wide_ || caller_.random.Chance(1, 2))
       open.mutable_open_session()->set_key(home);
-    caller_.SetTimeout(HeaderOf(open));
+    caller_.FillHeader(HeaderOf(open));
     caller_.context.ports.Send(to_, open,
                                [this, self = shared_from_this()](const v1::PipelineResult& result) {
                                  *session_ = {result.open_session().session_token()};
@@ -253,7 +253,7 @@ void ReadKeys(Caller& caller, bool is_snapshot, bool is_stale) {
   }
   const RequestPtr request = caller.Begin(operation.ShortDebugString());
   for (const std::string& key : keys) request->Uses(Request::kReads, key);
-  caller.SetTimeout(HeaderOf(operation));
+  caller.FillHeader(HeaderOf(operation));
   caller.context.ports.Send(
       caller.endpoint, operation, [=, &caller](const v1::PipelineResult& result) {
         if (result.has_error()) return caller.done(request->End(result.error()));

@@ -95,7 +95,18 @@ void RedisClient::Close() {
   if (is_open()) std::exchange(connection_, nullptr)->Close();
 }
 
+void RedisClient::TakeMessages() {
+  while (on_message != nullptr) {
+    const std::string first = received_.substr(0, RespSize(received_));
+    const std::vector<std::string> items = RespItems(first);
+    if (items.empty() || !RespText(items[0]).ends_with("message")) return;
+    received_.erase(0, first.size());
+    on_message(first);
+  }
+}
+
 void RedisClient::TakeReplies() {
+  TakeMessages();
   if (done_ == nullptr) return;
   while (replies_.size() < commands_.size()) {
     const size_t size = RespSize(received_);
@@ -250,11 +261,12 @@ std::vector<std::string> MarksOfAllOperations() {
       marks.push_back(absl::StrCat("served.", name, "/", ServiceNamed(name).method(i)->name()));
   }
   const auto add = [&marks](const auto& table) {
-    for (const auto& command : table) marks.push_back("served.redis." + std::string(command.name));
+    for (const auto& command : table) {
+      // No client can send a name in capitals.
+      if (command.name[0] >= 'a') marks.push_back("served.redis." + std::string(command.name));
+    }
   };
-  for (const auto table :
-       {kv::redis::StringCommands(), kv::redis::KeyCommands(), kv::redis::HashCommands()})
-    add(table);
+  add(kv::redis::AllCommands());
   for (const auto table : server::redis::AllNodeCommands()) add(table);
   return marks;
 }

@@ -36,6 +36,7 @@ struct Endpoint {
   NodeIndex node = 0;
   Login login;
   bool is_cluster_port = false;  // of Redis
+  uint32_t database = 0;
 };
 
 // One connection, with one pipeline at a time.
@@ -51,8 +52,14 @@ class RedisClient : public std::enable_shared_from_this<RedisClient> {
   bool is_open() const { return connection_ != nullptr; }
   bool resp3() const { return resp3_; }
 
+  // For a subscriber. It gets the messages of channels, which are no replies.
+  std::function<void(const std::string&)> on_message;
+
+  uint32_t database = 0;  // that it has selected
+
  private:
   friend class Ports;
+  void TakeMessages();
   void TakeReplies();
 
   ClusterRun& run_;

@@ -9,6 +9,7 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_join.h"
+#include "flotilla/v1/auth.pb.h"
 #include "tests/simulation/store/callers/caller.h"
 #include "tests/simulation/store/model/resp_text.h"
 
@@ -36,7 +37,7 @@ Step SeeExistence(const std::string& name, bool is_listed, const std::string& ty
   return [=](StepRun& run) {
     const ModelKey* const key = run.Find(name);
     run.Expect(is_listed ==
-               (key != nullptr && (type.empty() || key->is_hash() == (type == "hash"))));
+               (key != nullptr && (type.empty() || kv::RedisName(key->fields.type) == type)));
   };
 }
 
@@ -45,14 +46,15 @@ void ListKeys(Caller& caller, RedisClient& client) {
   const Words pattern = caller.random.Pick<Words>({{"*", "", ""},
                                                    {"a/*", "a/", ""},
                                                    {"*[^x]", "", "x"},
-                                                   {"b/\\{?*}", "b/", ""},
-                                                   {"[a-c]/*[x0-9]", "", "}"}});
+                                                   {"b/\\{?*}", "b/", "q"},
+                                                   {"[a-c]/*[x0-9]", "", "}q"}});
   Words words{"keys", pattern[0]};
   std::string type;
   if (caller.random.Chance(2, 3)) {
     words = {"scan",     "0",     "match",
              pattern[0], "count", std::to_string(2 << caller.random.Below(6))};
-    type = caller.random.Pick<std::string>({"", "", "hash", "string"});
+    type = caller.random.Pick<std::string>(
+        {"", "", "", "", "hash", "string", "list", "set", "zset", "stream"});
     if (!type.empty()) words.insert(words.end(), {"type", type});
   }
   const RequestPtr request = caller.Begin(DescribeCommands({words}));
@@ -64,7 +66,8 @@ void ListKeys(Caller& caller, RedisClient& client) {
     if (!request->End(ending, absl::StrJoin(items, "") + reply)) return caller.done(false);
     size_t listed = 0;
     for (const std::string& key : caller.context.options.all_keys) {
-      if (!key.starts_with(pattern[1]) || pattern[2].ends_with(key.back())) continue;
+      if (!key.starts_with(pattern[1]) || pattern[2].find(key.back()) != std::string::npos)
+        continue;
       const bool is_listed = std::ranges::count(items, RespBulk(key)) > 0;
       listed += is_listed ? 1 : 0;
       request->Add(SeeExistence(key, is_listed, type));
@@ -78,28 +81,48 @@ void ListKeys(Caller& caller, RedisClient& client) {
   });
 }
 
-// Each field has been as the walk shows it, at some moment.
-void WalkHash(Caller& caller, RedisClient& client) {
-  const Words words = caller.DrawInSlot().Expand("hscan H 0 |count,25|count,70");
+// Each field or member has been as the walk shows it, at some moment.
+template <bool IsHash>
+void WalkCollection(Caller& caller, RedisClient& client) {
+  const Words words = caller.DrawInSlot().Expand(IsHash ? "hscan H 0 |count,25|count,70"
+                                                        : "sscan,U|zscan,Z 0 |count,4|count,25");
+  const bool is_set = words[0] == "sscan";
+  const char* const member_lookup = is_set ? "sismember" : "zscore";
   const RequestPtr request = caller.Begin(DescribeCommands({words}));
   request->Uses(Request::kReads, words[1]);
   Walk(client, words, 2, {}, [=, &caller](const Items& items, const std::string& reply) {
     if (!request->End(EndingOfReply(reply), reply)) return caller.done(false);
     std::map<std::string, std::string> fields;
-    const KeyState before = caller.context.oracle.timeline().At(words[1], request->sent().position);
+    const KeyState before = caller.context.oracle.timeline().At(
+        NameIn(caller.endpoint.database, words[1]), request->sent().position);
     if (before != nullptr && before->fields.list != nullptr) {
-      for (const auto& [name, value] : *before->fields.list) fields[name] = "$-1\r\n";
+      for (const auto& [name, value] : *before->fields.list)
+        fields[name] = is_set ? ":0\r\n" : "$-1\r\n";
     }
-    for (size_t i = 1; i < items.size(); i += 2) fields[RespText(items[i - 1])] = items[i];
-    if (items.size() > 140) caller.context.run.record.Mark("redis.hash_paged");
+    for (size_t i = 0; i < items.size(); i += is_set ? 1 : 2)
+      fields[RespText(items[i])] = is_set ? ":1\r\n" : items.at(i + 1);
+    if (items.size() > (IsHash ? 140 : 60))
+      caller.context.run.record.Mark(IsHash ? "redis.hash_paged" : "redis.members_paged");
     if (reply.starts_with('-')) fields = {{"f", reply}};
     for (const auto& field : fields) {
-      request->Add([key = words[1], field](StepRun& run) {
-        RunRedisCommand(run, {"hget", key, field.first}, field.second);
+      request->Add([lookup = IsHash ? "hget" : member_lookup, key = words[1], field](StepRun& run) {
+        RunRedisCommand(run, {lookup, key, field.first}, field.second);
       });
     }
     caller.done(true);
   });
+}
+
+// FLUSHALL leaves the other database alone if the user may write nothing there.
+void AddFlushOfDatabase(Request& request, uint32_t database) {
+  const StoreOptions& options = request.context().options;
+  for (const std::string& key : options.all_keys) {
+    Chain& chain = request.Add(CountKey("del", key), {key});
+    chain.context.database = database;
+    chain.writable = {NameIn(database, key)};
+    if (options.Has(Feature::kUsers) && chain.fate == Chain::Fate::kDone)
+      chain.fate = Chain::Fate::kOptional;
+  }
 }
 
 void UseAllKeys(Caller& caller, RedisClient& client) {
@@ -108,6 +131,12 @@ void UseAllKeys(Caller& caller, RedisClient& client) {
                                                          : "dbsize|dbsize|randomkey");
   const RequestPtr request = caller.Begin(DescribeCommands({words}));
   request->Uses(flushes ? Request::kWritesAndMayRead : Request::kReads, "");
+  const bool flushes_other =
+      words[0] == "flushall" && caller.context.options.Has(Feature::kDatabases);
+  const uint32_t other = kSecondDatabase - caller.endpoint.database;
+  // Only an administrator is sure to have the permissions for each database that is flushed.
+  if (words[0] == "flushall")
+    request->access().may_need.emplace_back(v1::PERMISSION_ADMINISTER, "");
   client.Send({words}, [=, &caller](const RedisClient::Replies& replies) {
     const std::string& reply = replies[0];
     const bool is_served = request->End(EndingOfReply(reply), reply);
@@ -120,6 +149,7 @@ void UseAllKeys(Caller& caller, RedisClient& client) {
         request->Add(CountKey("exists", key));
       }
     }
+    if (flushes_other) AddFlushOfDatabase(*request, other);
     if (!flushes) request->AddSum(RespInteger(reply).value_or(0));
     caller.done(is_served);
   });
@@ -161,7 +191,8 @@ void SendKeyless(Caller& caller, RedisClient& client) {
 std::vector<Action> RedisNodeActions() {
   return {
       {"KEYS or SCAN", Feature::kRedis, 3, WithRedis(ListKeys)},
-      {"HSCAN", Feature::kRedis, 2, WithRedis(WalkHash)},
+      {"HSCAN", Feature::kRedis, 2, WithRedis(WalkCollection<true>)},
+      {"SSCAN or ZSCAN", Feature::kCollections, 4, WithRedis(WalkCollection<false>)},
       {"command on all keys", Feature::kRedis, 2, WithRedis(UseAllKeys)},
       {"command without keys", Feature::kRedis, 6, WithRedis(SendKeyless)},
   };

@@ -32,20 +32,21 @@ Request::Request(CallerContext& context, const Endpoint& to, std::string text)
     : context_(context),
       may_be_redirected_(to.is_cluster_port),
       access_{.user = to.login.user, .token = to.login.token, .begun = context.run.world.now()},
-      moments_{.sent = context.Now()},
+      moments_{.sent = context.Now(), .database = to.database},
       text_(std::make_shared<std::string>(std::move(text))) {
   access_.token_has_ended = WallTime(std::chrono::milliseconds(sent().unix_ms)) >= to.login.end;
-  text_->insert(0, absl::StrCat(to.login.user, "@", to.node, " from ",
+  text_->insert(0, absl::StrCat(to.login.user, "@", to.node, "/", to.database, " from ",
                                 sent().time / std::chrono::milliseconds(1), " ms: "));
   ++context.requests;
   ++context.unanswered;
 }
 
 void Request::Uses(Use use, const std::string& key) {
-  if (use != kReads) access_.needs.emplace_back(v1::PERMISSION_WRITE, key);
+  if (use != kReads)
+    access_.needs.emplace_back(v1::PERMISSION_WRITE, NameIn(moments_.database, key));
   if (use != kWrites)
     (use == kWritesAndMayRead ? access_.may_need : access_.needs)
-        .emplace_back(v1::PERMISSION_READ, key);
+        .emplace_back(v1::PERMISSION_READ, NameIn(moments_.database, key));
 }
 
 // Only a grant of all keys covers those between two prefixes. A prefix ends with a slash, which '0'
@@ -56,13 +57,15 @@ std::string PrefixOf(const KeyRange& range) {
 }
 
 void Request::MayRead(const std::string& key) {
-  access_.may_need.emplace_back(v1::PERMISSION_READ, key);
+  access_.may_need.emplace_back(v1::PERMISSION_READ, NameIn(moments_.database, key));
 }
 
 void Request::Uses(const Words& command) {
   const Use write = CommandReveals(command) ? kReadsAndWrites : kWrites;
-  for (const std::string& key : KeysOfCommand(command))
-    Uses(CommandWrites(command) ? write : kReads, key);
+  const std::optional<size_t> destination = DestinationOfCommand(command);
+  const Use use = CommandWrites(command) && !destination.has_value() ? write : kReads;
+  const std::vector<std::string> keys = KeysOfCommand(command);
+  for (size_t i = 0; i < keys.size(); ++i) Uses(i == destination ? kWrites : use, keys[i]);
 }
 
 void Request::UsesSeparately(const Words& command) {
@@ -138,10 +141,12 @@ Chain& Request::Add(Step step, std::set<std::string> writable, Ending ending) {
       ending == Ending::kServed || (ending == Ending::kUnknown && !writable.empty());
   Chain& chain = counts ? context_.history.chains.emplace_back() : discarded_;
   chain = {.steps = {std::move(step)},
-           .writable = std::move(writable),
+
            .fate = ending == Ending::kServed ? Chain::Fate::kDone : Chain::Fate::kUnknown,
            .context = moments_,
            .text = text_};
+  while (!writable.empty())
+    chain.writable.insert(NameIn(moments_.database, writable.extract(writable.begin()).value()));
   return chain;
 }
 

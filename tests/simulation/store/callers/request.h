@@ -39,6 +39,7 @@ struct CallerContext {
   uint64_t served = 0;
   uint64_t unanswered = 0;
   bool has_concurrent_action = false;  // see Concurrently
+  bool uses_queue_keys = false;        // see QueueKeyBeside
 };
 
 enum class Ending { kServed, kRefused, kDenied, kUnknown };

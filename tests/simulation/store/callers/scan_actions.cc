@@ -24,7 +24,7 @@ v1::ScanRequest DrawScan(Caller& caller) {
   scan.set_keys_only(caller.random.Chance(1, 5));
   scan.set_page_size(
       static_cast<uint32_t>(caller.random.Below(2 + caller.KeysIn(range).size() / 2)));
-  caller.SetTimeout(*scan.mutable_header());
+  caller.FillHeader(*scan.mutable_header());
   return scan;
 }
 
@@ -93,6 +93,7 @@ class PagedRead : public std::enable_shared_from_this<PagedRead> {
     v1::PipelineOperation operation;
     operation.mutable_redis_read()->add_commands()->mutable_words()->Add(words.begin(),
                                                                          words.end());
+    operation.mutable_redis_read()->mutable_header()->set_keyspace(scan_.header().keyspace());
     operation.mutable_redis_read()->set_snapshot_token(scan_.page_token());
     Ask(operation, [this, words](Request& request, const v1::PipelineResult& result) {
       AddToSnapshot(request, [rows = rows_, words,
@@ -193,7 +194,7 @@ void DeleteRange(Caller& caller) {
   operation.mutable_delete_range()->set_start_key(range.from);
   operation.mutable_delete_range()->set_end_key(range.to);
   operation.mutable_delete_range()->set_page_size(static_cast<uint32_t>(caller.random.Below(4)));
-  caller.SetTimeout(*operation.mutable_delete_range()->mutable_header());
+  caller.FillHeader(*operation.mutable_delete_range()->mutable_header());
   const RequestPtr request = caller.Begin(operation.ShortDebugString());
   request->Uses(Request::kReadsAndWrites, range);
   caller.context.ports.Send(

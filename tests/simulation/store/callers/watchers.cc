@@ -219,7 +219,7 @@ WatchReport Watchers::ReportOf(const Watcher& watcher, const v1::WatchResponse& 
                              row.value(),
                              row.created_version(),
                              static_cast<int64_t>(row.expire_time_ms()),
-                             row.is_hash(),
+                             static_cast<kv::ValueType>(row.value_type()),
                              row.is_leased()});
   }
   if (!response.has_lag_ms()) return report;

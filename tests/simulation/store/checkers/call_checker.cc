@@ -178,6 +178,7 @@ class CallChecker {
     return std::ranges::all_of(steps, [&](StepId step) {
       const Chain& other = chains_[step.chain];
       return step.chain != index && other.batch == chain.batch &&
+             other.context.database == chain.context.database &&
              other.context.sent.time <= chain.context.answered.time &&
              chain.context.sent.time <= other.context.answered.time;
     });

@@ -23,14 +23,14 @@ struct KeyEvent {
   std::string value;
   uint64_t created_version = 0;
   int64_t expire_unix_ms = 0;
-  bool is_hash = false;
+  kv::ValueType value_type = kv::ValueType::kString;
   bool is_leased = false;
 
   // Whether a watch that reports this event means that one.
   bool Reports(const KeyEvent& other) const {
     return type == other.type && other.version.Contains(version.min) && value == other.value &&
            (created_version == kUnseenVersion || created_version == other.created_version) &&
-           expire_unix_ms == other.expire_unix_ms && is_hash == other.is_hash &&
+           expire_unix_ms == other.expire_unix_ms && value_type == other.value_type &&
            is_leased == other.is_leased;
   }
   std::string Describe() const {

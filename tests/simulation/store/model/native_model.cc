@@ -51,7 +51,7 @@ bool Compares(const ModelKey* key, const v1::Comparison& comparison) {
   const v1::Comparison::Relation relation = comparison.relation();
   if (comparison.has_version()) return IsInRelation(VersionOf(key), relation, comparison.version());
   if (comparison.has_value()) {
-    return key != nullptr && !key->is_hash() &&
+    return key != nullptr && !key->is_collection() &&
            IsInRelation(key->value, relation, comparison.value());
   }
   const std::optional<int64_t> number = key == nullptr ? 0 : StrictInteger(key->value);
@@ -157,7 +157,7 @@ class NativeRun {
 
   v1::Reason Append(const auto& append, uint64_t version) {
     if (const ModelKey* const old = run_.Find(append.key())) {
-      if (old->is_hash()) return v1::REASON_INVALID_REQUEST;
+      if (old->is_collection()) return v1::REASON_INVALID_REQUEST;
       if (old->value.size() + append.value().size() > kModelValueBytesMax)
         return v1::REASON_VALUE_TOO_LARGE;
     }
@@ -181,7 +181,7 @@ class NativeRun {
     if (condition.has_version()) return VersionOf(key) == condition.version();
     if (key == nullptr) return condition.absent();
     if (condition.has_created_version()) return key->created_version == condition.created_version();
-    if (condition.has_value()) return !key->is_hash() && key->value == condition.value();
+    if (condition.has_value()) return !key->is_collection() && key->value == condition.value();
     return condition.exists();
   }
 
@@ -362,7 +362,8 @@ void SeeRow(StepRun& run, const std::string& name, const v1::KeyValue& row, bool
   ModelKey* const key = run.Find(name);
   run.Expect(row.key() == (key == nullptr ? "" : name));
   if (key == nullptr) return;
-  run.Expect(row.is_hash() == key->is_hash() && row.is_leased() != key->lease.empty() &&
+  run.Expect(static_cast<kv::ValueType>(row.value_type()) == key->fields.type);
+  run.Expect(row.is_hash() == key->is_collection() && row.is_leased() != key->lease.empty() &&
              row.value() == (has_value ? key->value : ""));
   run.SeeVersion(name, row.version());
   run.Expect(row.created_version() == kUnseenVersion || key->created_version == 0 ||

@@ -6,6 +6,7 @@
 #include "flotilla/internal/v1/access_policy.pb.h"
 #include "flotilla/v1/auth.pb.h"
 #include "server/core/access/policy.h"
+#include "tests/simulation/store/model/timeline.h"
 
 namespace flotilla::simulation::store {
 
@@ -14,7 +15,7 @@ namespace {
 std::vector<Right> PermissionsIn(const v1::Role& role) {
   std::vector<Right> permissions;
   for (const v1::Grant& grant : role.grants())
-    permissions.emplace_back(grant.permission(), grant.prefix());
+    permissions.emplace_back(grant.permission(), NameIn(grant.database(), grant.prefix()));
   return permissions;
 }
 
@@ -46,9 +47,11 @@ bool Permissions::Grant(const std::string& user, const std::vector<Right>& neede
   for (const auto& [name, granted] : roles) {
     if (account->second.contains(name)) held.insert(granted.begin(), granted.end());
   }
+  if (held.contains({v1::PERMISSION_ADMINISTER, ""})) return true;
   return std::ranges::all_of(needed, [&held](const Right& need) {
     return std::ranges::any_of(held, [&need](const Right& right) {
       return (right.first == need.first || right.first == v1::PERMISSION_ADMINISTER) &&
+             DatabaseOf(need.second) == DatabaseOf(right.second) &&
              need.second.starts_with(right.second);
     });
   });

@@ -10,38 +10,11 @@
 #include "absl/strings/str_format.h"
 #include "base/check.h"
 #include "sharding/slot.h"
-#include "tests/simulation/store/model/resp_text.h"
+#include "tests/simulation/store/model/command_model.h"
 
 namespace flotilla::simulation::store {
 
 namespace {
-
-constexpr const char* kRespError = "-ERR ";
-constexpr const char* kRespWrongType = "-WRONGTYPE ";
-
-struct Asked {
-  StepRun& run;
-  const Words& words;
-  std::string_view seen;  // the reply, or empty
-  RedisDialect dialect;
-
-  const std::string& name() const { return words[0]; }
-  const std::string& key() const { return words[1]; }
-  ModelKey* Find() const { return run.Find(key()); }
-  bool FindsHash() const { return Find() != nullptr && Find()->is_hash(); }
-  bool FindsString() const { return Find() != nullptr && !Find()->is_hash(); }
-  std::string ValueOr(const std::string& absent) const {
-    return Find() == nullptr ? absent : Find()->value;
-  }
-  const ModelFields::List& Fields() const {
-    static const ModelFields::List kNone;
-    return FindsHash() ? *Find()->fields.list : kNone;
-  }
-  std::string Nil() const { return dialect.resp3 ? "_\r\n" : "$-1\r\n"; }
-};
-
-std::string Int(int64_t number) { return RespLine(':', number); }
-std::string Flag(bool is_set) { return Int(is_set ? 1 : 0); }
 
 // --- Numbers and options. -----------------------------------------------------------------------
 
@@ -106,7 +79,7 @@ struct GivenOptions {
 // --- Strings. -----------------------------------------------------------------------------------
 
 std::string OnGet(const Asked& asked) {
-  if (asked.FindsHash()) return kRespWrongType;
+  if (asked.FindsCollection()) return kRespWrongType;
   return asked.Find() == nullptr ? asked.Nil() : RespBulk(asked.Find()->value);
 }
 
@@ -163,7 +136,7 @@ std::string OnMultiGet(const Asked& asked) {
   std::string reply = RespLine('*', std::ssize(asked.words) - 1);
   for (size_t i = 1; i < asked.words.size(); ++i) {
     const ModelKey* const key = asked.run.Find(asked.words[i]);
-    reply += key == nullptr || key->is_hash() ? asked.Nil() : RespBulk(key->value);
+    reply += key == nullptr || key->is_collection() ? asked.Nil() : RespBulk(key->value);
   }
   return reply;
 }
@@ -184,16 +157,16 @@ std::string StoreAndCount(const Asked& asked, const std::string& value) {
 }
 
 std::string OnAppend(const Asked& asked) {
-  if (asked.FindsHash()) return kRespWrongType;
+  if (asked.FindsCollection()) return kRespWrongType;
   return StoreAndCount(asked, asked.ValueOr("") + asked.words[2]);
 }
 
 std::string OnStringLength(const Asked& asked) {
-  return asked.FindsHash() ? kRespWrongType : Int(std::ssize(asked.ValueOr("")));
+  return asked.FindsCollection() ? kRespWrongType : Int(std::ssize(asked.ValueOr("")));
 }
 
 std::string OnGetRange(const Asked& asked) {
-  if (asked.FindsHash()) return kRespWrongType;
+  if (asked.FindsCollection()) return kRespWrongType;
   const std::string value = asked.ValueOr("");
   int64_t first = StrictInteger(asked.words[2]).value_or(0);
   int64_t last = StrictInteger(asked.words[3]).value_or(0);
@@ -209,7 +182,7 @@ std::string OnSetRange(const Asked& asked) {
   const int64_t offset = StrictInteger(asked.words[2]).value_or(-1);
   const std::string& patch = asked.words[3];
   if (offset < 0) return kRespError;
-  if (patch.empty() || asked.FindsHash()) return OnStringLength(asked);
+  if (patch.empty() || asked.FindsCollection()) return OnStringLength(asked);
   std::string value = asked.ValueOr("");
   if (std::ssize(value) < offset) value.resize(offset, '\0');
   return StoreAndCount(asked, value.replace(offset, patch.size(), patch));
@@ -219,7 +192,7 @@ std::string OnIncrement(const Asked& asked) {
   const std::optional<int64_t> amount = asked.words.size() == 2 ? 1 : StrictInteger(asked.words[2]);
   const bool is_down = asked.name().starts_with('d');
   if (!amount.has_value() || (is_down && *amount == INT64_MIN)) return kRespError;
-  if (asked.FindsHash()) return kRespWrongType;
+  if (asked.FindsCollection()) return kRespWrongType;
   const auto sum = IntegerSum(asked.ValueOr("0"), is_down ? -*amount : *amount);
   if (!sum.has_value()) return kRespError;
   asked.run.Change(asked.key()).value = *sum;
@@ -227,7 +200,7 @@ std::string OnIncrement(const Asked& asked) {
 }
 
 std::string OnIncrementFloat(const Asked& asked) {
-  if (asked.FindsHash()) return kRespWrongType;
+  if (asked.FindsCollection()) return kRespWrongType;
   const std::optional<std::string> sum = FloatSum(asked.ValueOr("0"), asked.words[2]);
   if (!sum.has_value()) return kRespError;
   asked.run.Change(asked.key()).value = *sum;
@@ -249,7 +222,19 @@ std::string OnCountKeys(const Asked& asked) {
 
 std::string OnType(const Asked& asked) {
   if (asked.Find() == nullptr) return "+none\r\n";
-  return asked.FindsHash() ? "+hash\r\n" : "+string\r\n";
+  constexpr const char* kNames[] = {"string", "hash", "list", "set", "zset", "stream"};
+  return absl::StrFormat("+%s\r\n", kNames[static_cast<size_t>(asked.Find()->fields.type)]);
+}
+
+void CopyToTarget(const Asked& asked) {
+  const std::string& target = asked.words[2];
+  const ModelKey& source = *asked.Find();
+  ModelKey& key = asked.run.Create(target);
+  key.value = source.value;
+  key.fields = source.fields;
+  key.deadline = source.deadline;
+  if (key.deadline.has_value() && sharding::SlotOf(target) != sharding::SlotOf(asked.key()))
+    asked.run.RestartDeadline(target);
 }
 
 std::string OnRename(const Asked& asked) {
@@ -258,15 +243,17 @@ std::string OnRename(const Asked& asked) {
   if (asked.Find() == nullptr) return kRespError;
   if (!replaces && asked.run.Find(target) != nullptr) return Int(0);
   if (target == asked.key()) return kRespOk;
-  const ModelKey source = *asked.Find();
+  CopyToTarget(asked);
   asked.run.Erase(asked.key());
-  ModelKey& key = asked.run.Create(target);
-  key.value = source.value;
-  key.fields = source.fields;
-  key.deadline = source.deadline;
-  if (key.deadline.has_value() && sharding::SlotOf(target) != sharding::SlotOf(asked.key()))
-    asked.run.RestartDeadline(target);
   return replaces ? kRespOk : Int(1);
+}
+
+std::string OnCopy(const Asked& asked) {
+  if (asked.words[2] == asked.key()) return kRespError;
+  if (asked.Find() == nullptr) return Int(0);
+  if (!asked.Has("replace") && asked.run.Find(asked.words[2]) != nullptr) return Int(0);
+  CopyToTarget(asked);
+  return Int(1);
 }
 
 // A key without a deadline counts as one that lives for ever.
@@ -318,49 +305,28 @@ std::string OnShowDeadline(const Asked& asked) {
 
 std::string OnEcho(const Asked& asked) { return RespBulk(asked.words[1]); }
 
+std::string OnPublish(const Asked& asked) { return Int(RespInteger(asked.seen).value_or(0)); }
+
 // --- Hashes. ------------------------------------------------------------------------------------
-
-auto FieldIn(auto& fields, const std::string& name) {
-  return std::ranges::find(fields, name, &ModelFields::List::value_type::first);
-}
-
-std::optional<std::string> FieldOf(const Asked& asked, const std::string& name) {
-  const auto found = FieldIn(asked.Fields(), name);
-  return found == asked.Fields().end() ? std::nullopt : std::optional(found->second);
-}
-
-void StoreFields(const Asked& asked, ModelFields::List fields) {
-  if (fields.empty()) return asked.run.Erase(asked.key());
-  asked.run.Change(asked.key()).fields = {std::make_shared<ModelFields::List>(std::move(fields))};
-}
 
 std::string OnHashSet(const Asked& asked) {
   const Words& words = asked.words;
   if (words.size() % 2 != 0) return kRespError;
-  if (asked.FindsString()) return kRespWrongType;
-  if (asked.name() == "hsetnx" && FieldOf(asked, words[2]).has_value()) return Int(0);
+  if (asked.FindsOtherThan(kv::ValueType::kHash, asked.key())) return kRespWrongType;
+  if (asked.name() == "hsetnx" && asked.FieldOf(words[2]).has_value()) return Int(0);
   ModelFields::List fields = asked.Fields();
   int64_t added = 0;
   for (size_t i = 2; i < words.size(); i += 2) {
-    if (const auto found = FieldIn(fields, words[i]); found != fields.end()) {
+    if (const auto found = std::ranges::find(fields, words[i], &Elements::value_type::first);
+        found != fields.end()) {
       found->second = words[i + 1];
     } else {
       fields.emplace_back(words[i], words[i + 1]);
       ++added;
     }
   }
-  StoreFields(asked, std::move(fields));
+  asked.Store(asked.key(), kv::ValueType::kHash, std::move(fields));
   return asked.name() == "hmset" ? kRespOk : Int(added);
-}
-
-std::string OnHashDelete(const Asked& asked) {
-  if (asked.FindsString()) return kRespWrongType;
-  ModelFields::List fields = asked.Fields();
-  const size_t erased = std::erase_if(fields, [&](const auto& field) {
-    return std::find(asked.words.begin() + 2, asked.words.end(), field.first) != asked.words.end();
-  });
-  if (erased > 0) StoreFields(asked, std::move(fields));
-  return Int(static_cast<int64_t>(erased));
 }
 
 std::string OnHashIncrement(const Asked& asked) {
@@ -372,19 +338,17 @@ std::string OnHashIncrement(const Asked& asked) {
     return number.has_value() ? IntegerSum(text, *number) : std::nullopt;
   };
   if (!add_to("0").has_value()) return kRespError;
-  if (asked.FindsString()) return kRespWrongType;
-  const std::optional<std::string> sum = add_to(FieldOf(asked, asked.words[2]).value_or("0"));
+  if (asked.FindsOtherThan(kv::ValueType::kHash, asked.key())) return kRespWrongType;
+  const std::optional<std::string> sum = add_to(asked.FieldOf(asked.words[2]).value_or("0"));
   if (!sum.has_value()) return kRespError;
   OnHashSet({asked.run, {"hset", asked.key(), asked.words[2], *sum}, ""});
   return is_float ? RespBulk(*sum) : ":" + *sum + "\r\n";
 }
 
 std::string OnHashGet(const Asked& asked) {
-  if (asked.FindsString()) return kRespWrongType;
-  if (asked.name() == "hlen") return Int(std::ssize(asked.Fields()));
   std::string reply = asked.name() == "hmget" ? RespLine('*', std::ssize(asked.words) - 2) : "";
   for (size_t i = 2; i < asked.words.size(); ++i) {
-    const std::optional<std::string> value = FieldOf(asked, asked.words[i]);
+    const std::optional<std::string> value = asked.FieldOf(asked.words[i]);
     if (asked.name() == "hexists") return Flag(value.has_value());
     if (asked.name() == "hstrlen") return Int(std::ssize(value.value_or("")));
     reply += value.has_value() ? RespBulk(*value) : asked.Nil();
@@ -394,7 +358,6 @@ std::string OnHashGet(const Asked& asked) {
 
 // The callers give HSCAN a count above the size of any hash, and perhaps a prefix as its pattern.
 std::string OnHashList(const Asked& asked) {
-  if (asked.FindsString()) return kRespWrongType;
   std::string_view prefix = asked.words.size() == 7 ? std::string_view(asked.words[6]) : "*";
   prefix.remove_suffix(1);
   std::string items;
@@ -407,50 +370,54 @@ std::string OnHashList(const Asked& asked) {
   }
   if (asked.name() == "hscan") return "*2\r\n" + RespBulk("0") + RespLine('*', 2 * count) + items;
   if (asked.name() != "hgetall") return RespLine('*', count) + items;
-  const bool is_map = asked.dialect.resp3 && !asked.dialect.is_script;
-  return (is_map ? RespLine('%', count) : RespLine('*', 2 * count)) + items;
+  return (asked.is_resp3() ? RespLine('%', count) : RespLine('*', 2 * count)) + items;
 }
 
 // --- The table. ---------------------------------------------------------------------------------
 
-struct ModelCommand {
-  std::string (*run)(const Asked& asked);
-  bool writes = false;
-};
+std::vector<ModelCommand> StringAndHashModels() {
+  using enum Effect;
+  using enum KeyWords;
+  return {
+      {{"get"}, OnGet},
+      {{"set"}, OnSet, kWrites},
+      {{"setnx", "setex", "psetex", "getset"}, OnShortSet, kWrites},
+      {{"getdel"}, OnGetDel, kWrites},
+      {{"getex"}, OnGetEx, kWrites},
+      {{"mget"}, OnMultiGet, kReads, {}, kAll},
+      {{"mset", "msetnx"}, OnMultiSet, kWrites, {}, kPairs},
+      {{"append"}, OnAppend, kWrites},
+      {{"strlen"}, OnStringLength},
+      {{"getrange", "substr"}, OnGetRange},
+      {{"setrange"}, OnSetRange, kWrites},
+      {{"incr", "decr", "incrby", "decrby"}, OnIncrement, kWrites},
+      {{"incrbyfloat"}, OnIncrementFloat, kWrites},
+      {{"del", "unlink"}, OnCountKeys, kRemoves, {}, kAll},
+      {{"exists", "touch"}, OnCountKeys, kReads, {}, kAll},
+      {{"type"}, OnType},
+      {{"rename", "renamenx"}, OnRename, kWrites, {}, kAll},
+      {{"copy"}, OnCopy, kStores, {}, kFirstTwo},
+      {{"expire", "pexpire", "expireat", "pexpireat"}, OnExpire, kWrites},
+      {{"persist"}, OnPersist, kWrites},
+      {{"ttl", "pttl", "expiretime", "pexpiretime"}, OnShowDeadline},
+      {{"echo"}, OnEcho, kReads, {}, kNone},
+      {{"publish"}, OnPublish, kReads, {}, kNone},
+      {{"hset", "hmset", "hsetnx"}, OnHashSet, kWrites},
+      {{"hincrby", "hincrbyfloat"}, OnHashIncrement, kWrites},
+      {{"hget", "hmget", "hexists", "hstrlen"}, OnHashGet, kReads, kv::ValueType::kHash},
+      {{"hgetall", "hkeys", "hvals", "hscan"}, OnHashList, kReads, kv::ValueType::kHash},
+  };
+}
 
 const ModelCommand& ModelOf(const std::string& name) {
-  constexpr bool kWrites = true;
   static const std::map<std::string, ModelCommand> kCommands = [] {
     std::map<std::string, ModelCommand> commands;
-    const auto add = [&](std::initializer_list<const char*> names, ModelCommand command) {
-      for (const char* one : names) commands.emplace(one, command);
-    };
-    add({"get"}, {OnGet});
-    add({"set"}, {OnSet, kWrites});
-    add({"setnx", "setex", "psetex", "getset"}, {OnShortSet, kWrites});
-    add({"getdel"}, {OnGetDel, kWrites});
-    add({"getex"}, {OnGetEx, kWrites});
-    add({"mget"}, {OnMultiGet});
-    add({"mset", "msetnx"}, {OnMultiSet, kWrites});
-    add({"append"}, {OnAppend, kWrites});
-    add({"strlen"}, {OnStringLength});
-    add({"getrange", "substr"}, {OnGetRange});
-    add({"setrange"}, {OnSetRange, kWrites});
-    add({"incr", "decr", "incrby", "decrby"}, {OnIncrement, kWrites});
-    add({"incrbyfloat"}, {OnIncrementFloat, kWrites});
-    add({"del", "unlink"}, {OnCountKeys, kWrites});
-    add({"exists", "touch"}, {OnCountKeys});
-    add({"type"}, {OnType});
-    add({"rename", "renamenx"}, {OnRename, kWrites});
-    add({"expire", "pexpire", "expireat", "pexpireat"}, {OnExpire, kWrites});
-    add({"persist"}, {OnPersist, kWrites});
-    add({"ttl", "pttl", "expiretime", "pexpiretime"}, {OnShowDeadline});
-    add({"echo"}, {OnEcho});
-    add({"hset", "hmset", "hsetnx"}, {OnHashSet, kWrites});
-    add({"hdel"}, {OnHashDelete, kWrites});
-    add({"hincrby", "hincrbyfloat"}, {OnHashIncrement, kWrites});
-    add({"hget", "hmget", "hexists", "hstrlen", "hlen"}, {OnHashGet});
-    add({"hgetall", "hkeys", "hvals", "hscan"}, {OnHashList});
+    for (const auto& table : {StringAndHashModels(), BitModels(), ListModels(), SetModels(),
+                              SortedSetModels(), StreamModels()}) {
+      for (const ModelCommand& command : table) {
+        for (const std::string& one : command.names) commands.emplace(one, command);
+      }
+    }
     return commands;
   }();
   const auto found = kCommands.find(name);
@@ -468,28 +435,75 @@ bool IsRoundedByLua(const std::string& reply) {
 
 void RunRedisCommand(StepRun& run, const Words& words, std::string_view seen,
                      RedisDialect dialect) {
-  const std::string reply = ModelOf(words[0]).run({run, words, seen, dialect});
+  const ModelCommand& model = ModelOf(words[0]);
+  const Asked asked{run, words, seen, dialect};
+  const bool has_wrong_type =
+      model.type.has_value() && asked.FindsOtherThan(*model.type, asked.key());
+  const std::string reply = has_wrong_type ? kRespWrongType : model.run(asked);
   if (seen.empty()) return;
   run.Expect(RespMatches(reply, seen) || (dialect.is_script && IsRoundedByLua(reply)));
 }
 
-bool CommandWrites(const Words& words) { return ModelOf(words[0]).writes; }
+bool CommandWrites(const Words& words) { return ModelOf(words[0]).effect != Effect::kReads; }
+
+bool CommandOnlyRemoves(const Words& words) { return ModelOf(words[0]).effect == Effect::kRemoves; }
+
+std::optional<size_t> DestinationOfCommand(const Words& words) {
+  if (ModelOf(words[0]).effect != Effect::kStores) return std::nullopt;
+  return words[0] == "copy" || words[0] == "sort" ? 1 : 0;
+}
 
 bool CommandReveals(const Words& words) {
-  static const std::set<std::string> kBlind = {"append", "del",    "hdel",  "hmset", "hset",
-                                               "mset",   "psetex", "setex", "unlink"};
+  static const std::set<std::string> kBlind = {
+      "append", "del",   "hdel",  "hmset",  "hset",   "mset",  "psetex", "setex",
+      "unlink", "lpush", "rpush", "lpushx", "rpushx", "lset",  "ltrim",  "linsert",
+      "lrem",   "sadd",  "srem",  "zrem",   "xadd",   "xtrim", "xdel",   "xsetid"};
   if (words[0] != "set") return !kBlind.contains(words[0]);
   const GivenOptions options(words, 3);
   return options.Has("get") || options.Has("nx") || options.Has("xx");
 }
 
 std::vector<std::string> KeysOfCommand(const Words& words) {
-  const auto run = ModelOf(words[0]).run;
-  if (run == OnEcho) return {};
-  if (run == OnCountKeys || run == OnMultiGet || run == OnRename)
-    return {words.begin() + 1, words.end()};
-  std::vector<std::string> keys{words[1]};
-  for (size_t i = 3; run == OnMultiSet && i < words.size(); i += 2) keys.push_back(words[i]);
+  using enum KeyWords;
+  Words keys;
+  const auto take = [&](size_t first, size_t end, size_t step = 1) {
+    for (size_t i = first; i < end; i += step) keys.push_back(words[i]);
+    return keys;
+  };
+  const auto take_counted = [&](size_t at) { return take(at + 1, at + 1 + std::stoul(words[at])); };
+  const auto after = [&words](const char* option) {
+    size_t at = 1;
+    while (at < words.size() && absl::AsciiStrToLower(words[at - 1]) != option) ++at;
+    return at;
+  };
+  switch (ModelOf(words[0]).keys) {
+    case kFirst:
+      return take(1, 2);
+    case kNone:
+      break;
+    case kAll:
+      return take(1, words.size());
+    case kPairs:
+      return take(1, words.size(), 2);
+    case kFirstTwo:
+      return take(1, 3);
+    case kAllButFirst:
+      return take(2, words.size());
+    case kAllButLast:
+      return take(1, words.size() - 1);
+    case kCounted:
+      return take_counted(1);
+    case kCountedAfterTimeout:
+      return take_counted(2);
+    case kFirstAndCounted:
+      take(1, 2);
+      return take_counted(2);
+    case kFirstAndStore:
+      take(1, 2);
+      return take(after("store"), words.size());
+    case kStreams:
+      return take(after("streams"), (after("streams") + words.size()) / 2);
+  }
   return keys;
 }
 

@@ -2,6 +2,7 @@
 #ifndef FLOTILLA_TESTS_SIMULATION_STORE_MODEL_REDIS_MODEL_H_
 #define FLOTILLA_TESTS_SIMULATION_STORE_MODEL_REDIS_MODEL_H_
 
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -24,9 +25,12 @@ void RunRedisCommand(StepRun& run, const Words& words, std::string_view seen,
 
 // Precondition for these: the model knows the command.
 bool CommandWrites(const Words& words);
+bool CommandOnlyRemoves(const Words& words);
 // Whether the reply shows stored data, which takes the permission to read (docs/security.md).
 bool CommandReveals(const Words& words);
 std::vector<std::string> KeysOfCommand(const Words& words);
+// If it stores a result: which of those keys it writes. It only reads the others.
+std::optional<size_t> DestinationOfCommand(const Words& words);
 
 }  // namespace flotilla::simulation::store
 

@@ -12,7 +12,9 @@ int64_t NumberInHead(std::string_view reply) {
 
 int64_t ItemsInHead(std::string_view reply) {
   if (reply.starts_with('%')) return 2 * NumberInHead(reply);
-  return reply.starts_with('*') || reply.starts_with('~') ? NumberInHead(reply) : 0;
+  return reply.starts_with('*') || reply.starts_with('~') || reply.starts_with('>')
+             ? NumberInHead(reply)
+             : 0;
 }
 
 }  // namespace
@@ -57,6 +59,15 @@ std::string RespText(std::string_view reply) {
 std::optional<int64_t> RespInteger(std::string_view reply) {
   if (!reply.starts_with(':')) return std::nullopt;
   return NumberInHead(reply);
+}
+
+std::vector<std::string> RespTexts(std::string_view reply, size_t step) {
+  if (reply.starts_with('$')) return {RespText(reply)};
+  const std::vector<std::string> items = RespItems(reply);
+  std::vector<std::string> texts;
+  for (size_t i = 0; i < items.size(); i += step)
+    texts.push_back(RespText(items[i].starts_with("*2") ? RespItems(items[i])[0] : items[i]));
+  return texts;
 }
 
 bool RespMatches(std::string_view expected, std::string_view reply) {

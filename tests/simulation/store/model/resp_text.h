@@ -22,6 +22,8 @@ size_t RespSize(std::string_view bytes);
 std::vector<std::string> RespItems(std::string_view reply);
 std::string RespText(std::string_view reply);
 std::optional<int64_t> RespInteger(std::string_view reply);
+// Returns one string, or every `step`th item of an array, or the first part of each pair in it.
+std::vector<std::string> RespTexts(std::string_view reply, size_t step = 1);
 
 // Of an error, only the code counts.
 bool RespMatches(std::string_view expected, std::string_view reply);

@@ -80,7 +80,8 @@ bool StepRun::Choose(bool may_be_true, bool may_be_false) {
   return choices_[chosen_++];
 }
 
-StepRun::Entry& StepRun::Load(const std::string& name) {
+StepRun::Entry& StepRun::Load(const std::string& key) {
+  const std::string name = NameIn(context_->database, key);
   const auto [place, is_new] = entries_.try_emplace(name);
   Entry& entry = place->second;
   if (is_new) entry.stored = timeline_.At(name, position_);
@@ -132,7 +133,9 @@ ModelKey* StepRun::Find(const std::string& name) {
 std::vector<std::string> StepRun::KeysIn(const KeyRange& range) {
   std::vector<std::string> names;
   for (const auto& [name, versions] : timeline_.keys()) {
-    if (!IsLeaseName(name) && range.Contains(name) && Find(name) != nullptr) names.push_back(name);
+    if (IsLeaseName(name) || DatabaseOf(name) != context_->database) continue;
+    const std::string key = KeyOfName(name);
+    if (range.Contains(key) && Find(key) != nullptr) names.push_back(key);
   }
   return names;
 }
@@ -174,6 +177,12 @@ std::string StepRun::GrantedLease() const {
   if (commit_ == nullptr || commit_->changes.empty()) return "";
   const std::string& name = commit_->changes.begin()->first;
   return IsLeaseName(name) && timeline_.keys().at(name).front().commit == position_ ? name : "";
+}
+
+std::vector<std::vector<std::string>> StepRun::LoggedChoices(const std::string& name) const {
+  const ShardTime* const time = TimeOf(name);
+  if (time == nullptr || !time->choices.contains(name)) return {};
+  return time->choices.at(name);
 }
 
 void StepRun::SeeWithin(NumberRange& range, NumberRange seen) {

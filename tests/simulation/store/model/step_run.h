@@ -34,6 +34,7 @@ struct StepContext {
   bool runs_on_copies = false;
   // The node corrects the TTLs that it shows by its wall clock.
   bool bypasses_log = false;
+  uint32_t database = 0;  // of the keys that the step names
 };
 
 // Times are ranges, because only a commit tells by which clocks a step has run.
@@ -53,7 +54,7 @@ struct ModelKey {
   uint64_t created_version = 0;
   bool is_new = true;  // its last write has created it
 
-  bool is_hash() const { return fields.list != nullptr; }
+  bool is_collection() const { return fields.list != nullptr; }
 };
 
 // Runs steps on one state of the timeline. Where a range leaves two outcomes open, a run takes one.
@@ -109,19 +110,21 @@ class StepRun {
   void RestartDeadline(const std::string& name);
   // Returns the lease that the commit grants, whose number the model cannot know, or an empty text.
   std::string GrantedLease() const;
+  // See ShardTime::choices.
+  std::vector<std::vector<std::string>> LoggedChoices(const std::string& name) const;
+  NumberRange WallClock(const std::string& name) const;
 
   void SeeWithin(NumberRange& range, NumberRange seen);
   // For an absent key, the version is that of its deletion.
   void SeeVersion(const std::string& name, uint64_t version);
 
  private:
-  Entry& Load(const std::string& name);
+  Entry& Load(const std::string& key);
   Entry& Write(const std::string& name);
   const ShardTime* TimeOf(const std::string& name) const {
     return commit_ == nullptr ? nullptr : commit_->TimeOf(name);
   }
   NumberRange ShardClock(const std::string& name) const;
-  NumberRange WallClock(const std::string& name) const;
   NumberRange TimeLeft(const std::string& name, const StoredKey& stored) const;
   bool Matches(const Entry& entry, const StoredKey& stored) const;
 

@@ -1,6 +1,7 @@
 #include "tests/simulation/store/model/timeline.h"
 
 #include <algorithm>
+#include <charconv>
 #include <chrono>
 
 #include "absl/strings/escaping.h"
@@ -9,6 +10,26 @@
 #include "base/check.h"
 
 namespace flotilla::simulation::store {
+
+void ModelFields::Sort(kv::ValueType type, List& list) {
+  if (type == kv::ValueType::kSet) std::ranges::sort(list);
+  if (type != kv::ValueType::kSortedSet) return;
+  std::multimap<std::pair<double, std::string>, std::string> sorted;
+  for (const auto& [member, score] : list) sorted.emplace(std::pair(ScoreOf(score), member), score);
+  list.clear();
+  for (const auto& [scored, score] : sorted) list.emplace_back(scored.second, score);
+}
+
+double ScoreOf(const std::string& text) {
+  double score = 0;
+  std::from_chars(text.data() + (text.starts_with('+') ? 1 : 0), text.data() + text.size(), score);
+  return score;
+}
+
+std::string TextOfScore(double score) {
+  char text[32];
+  return {text, std::to_chars(text, std::end(text), score, std::chars_format::general, 17).ptr};
+}
 
 const ShardTime* Commit::TimeOf(const std::string& key) const {
   const sharding::Slot slot = sharding::SlotOf(key);
@@ -72,7 +93,9 @@ std::string DescribeKey(const std::string& key, const KeyState& state) {
   const std::string contents =
       state->fields.list == nullptr
           ? state->value
-          : absl::StrJoin(*state->fields.list, ",", absl::PairFormatter(":"));
+          : absl::StrCat(std::string(kv::RedisName(state->fields.type)), " of ",
+                         state->fields.list->size(), " ",
+                         absl::StrJoin(*state->fields.list, ",", absl::PairFormatter(":")));
   std::string text = absl::StrCat(key, "=\"", absl::CEscape(contents.substr(0, 80)), "\" version ",
                                   state->version, " created ", state->created_version);
   if (state->deadline_ms != 0)

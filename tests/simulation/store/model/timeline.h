@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "base/clock.h"
+#include "kv/commands/value_type.h"
 #include "sharding/slot.h"
 
 namespace flotilla::simulation::store {
@@ -40,15 +41,30 @@ struct KeyRange {
   }
 };
 
-// The fields of a hash, in the order in which they were added. Copies share them.
+// The type of a key, and the elements of a collection. Copies share them.
+//
+//   hash         field and value, in the order in which they were added
+//   list         element
+//   set          member, ascending
+//   sorted set   member and TextOfScore, in their order
+//   stream       id, and the fields and values as an array in RESP
 struct ModelFields {
   using List = std::vector<std::pair<std::string, std::string>>;
+
+  // Orders the members of a set or a sorted set.
+  static void Sort(kv::ValueType type, List& list);
+
   std::shared_ptr<const List> list;
+  kv::ValueType type = kv::ValueType::kString;
+  std::pair<uint64_t, uint64_t> last_id{};  // of a stream
 
   friend bool operator==(const ModelFields& a, const ModelFields& b) {
-    return a.list == b.list || (a.list != nullptr && b.list != nullptr && *a.list == *b.list);
+    return a.type == b.type && a.last_id == b.last_id && (a.list == b.list || *a.list == *b.list);
   }
 };
+
+double ScoreOf(const std::string& text);
+std::string TextOfScore(double score);
 
 // A lease is stored like a key, with its TTL as the value. Its name has the hash tag of its slot.
 inline std::string LeaseName(std::string_view key, uint64_t number) {
@@ -56,6 +72,21 @@ inline std::string LeaseName(std::string_view key, uint64_t number) {
   return "lease" + std::string(key.substr(tag, key.find('}') + 1 - tag)) + std::to_string(number);
 }
 inline bool IsLeaseName(std::string_view name) { return name.starts_with("lease{"); }
+
+// Runs with several databases use this one besides 0, with the same keys. The timeline and the
+// permissions tell them apart by a prefix, which leaves the hash tag as it is.
+inline constexpr uint32_t kSecondDatabase = 15;
+inline constexpr std::string_view kSecondDatabasePrefix = "db15:";
+inline uint32_t DatabaseOf(std::string_view name) {
+  return name.starts_with(kSecondDatabasePrefix) ? kSecondDatabase : 0;
+}
+// Leaves a name as it is if it has the prefix.
+inline std::string NameIn(uint32_t database, const std::string& key) {
+  return database == 0 || DatabaseOf(key) != 0 ? key : std::string(kSecondDatabasePrefix) + key;
+}
+inline std::string KeyOfName(const std::string& name) {
+  return name.substr(DatabaseOf(name) == 0 ? 0 : kSecondDatabasePrefix.size());
+}
 
 struct StoredKey {
   std::string value;
@@ -76,6 +107,9 @@ struct ShardTime {
   sharding::SlotRange slots;
   int64_t clock_ms = 0;
   int64_t unix_ms = 0;
+  // By key, the members that an SPOP may have taken and the ids that an XADD may have given. The
+  // model tries these if the caller got no reply.
+  std::map<std::string, std::vector<std::vector<std::string>>> choices{};
 };
 
 // One atomic change. A transaction across shards commits at its decision.

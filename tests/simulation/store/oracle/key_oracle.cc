@@ -11,13 +11,30 @@
 #include "kv/rows/leases.h"
 #include "kv/rows/pending_rows.h"
 #include "kv/rows/rows.h"
+#include "tests/simulation/backup/stored_tree.h"
+#include "tests/simulation/store/model/resp_text.h"
 
 namespace flotilla::simulation::store {
 
 namespace {
 
-KeyState ReadKeyState(const tests::MemoryState& state, const std::string& key) {
-  const auto bytes = state.rows().find(kv::DataRowKey(0, key));
+ModelFields ReadTree(RunRecord& record, const kv::DataRow& row, const ModelFields::List& rows) {
+  const StoredTree tree(row.value, {rows.begin(), rows.end()});
+  if (!tree.error.empty()) record.Fail("rows: in a tree, " + tree.error);
+  if (tree.has_unused_fields) record.Mark("tree.pages_dropped");
+  if (tree.levels >= 3) record.Mark("tree.three_levels");
+  const auto list = std::make_shared<ModelFields::List>();
+  for (const std::vector<std::string>& texts : tree.elements) {
+    std::string& more = list->emplace_back(texts[0], texts.size() == 2 ? texts[1] : "").second;
+    if (row.type != kv::ValueType::kStream) continue;
+    more = RespLine('*', std::ssize(texts) - 1);
+    for (size_t i = 1; i < texts.size(); ++i) more += RespBulk(texts[i]);
+  }
+  return {list, row.type, tree.last_id};
+}
+
+KeyState ReadKeyState(RunRecord& record, const tests::MemoryState& state, const std::string& key) {
+  const auto bytes = state.rows().find(kv::DataRowKey(DatabaseOf(key), KeyOfName(key)));
   if (bytes == state.rows().end()) return nullptr;
   const kv::DataRow row = kv::DecodeDataRow(bytes->second).value();
   StoredKey stored{std::string(row.plain_value()),
@@ -39,7 +56,8 @@ KeyState ReadKeyState(const tests::MemoryState& state, const std::string& key) {
   }
   const auto fields = std::make_shared<ModelFields::List>();
   for (auto& [place, field] : in_order) fields->push_back(std::move(field));
-  stored.fields = {fields};
+  stored.fields =
+      kv::IsTreeType(row.type) ? ReadTree(record, row, *fields) : ModelFields{fields, row.type};
   return std::make_shared<StoredKey>(std::move(stored));
 }
 
@@ -68,7 +86,7 @@ std::map<std::string, std::vector<KeyEvent>> RecordedEvents(const ReplayedStep& 
                                row.value,
                                row.created_version,
                                static_cast<int64_t>(row.expire_unix_ms),
-                               row.is_collection(),
+                               row.type,
                                row.is_leased});
   }
   return events;
@@ -87,11 +105,13 @@ size_t WritesOfBatch(const ReplayedStep& step, const std::string& key) {
 }
 
 // Nobody may see a key expire that a transaction or a snapshot read has found alive.
-bool IsKeptAlive(const kv::TxnState& txns, const std::string& key, const StoredKey& state) {
+bool IsKeptAlive(const kv::TxnState& txns, const std::string& name, const StoredKey& state) {
+  const std::string key = KeyOfName(name);
   const auto covers = [&key](const kv::KeySpan& range) {
     return KeyRange{range.from, range.to}.Contains(key);
   };
   for (const auto& part : txns.parts) {
+    if (part->keyspace != DatabaseOf(name)) continue;
     for (const kv::KeyLock& lock : part->keys) {
       if (lock.key == key && (lock.has_intent || lock.deadline_ms != 0)) return true;
     }
@@ -109,9 +129,32 @@ size_t SharesOf(const ReplayedStep& step) {
   return begin->body.Slots().size() == 1 ? SIZE_MAX : 1;
 }
 
+// A shard's choice is in its reply, and that of a script in the command that it commits.
+decltype(ShardTime::choices) ChoicesOfStep(const ReplayedStep& step,
+                                           const sharding::SlotRange& slots) {
+  const kv::Operation& operation = step.command.operation;
+  const auto* call = std::get_if<kv::redis::Call>(&operation);
+  if (const auto* begin = std::get_if<kv::BeginTxn>(&operation)) call = &begin->body.call;
+  if (const auto* prepare = std::get_if<kv::PrepareTxn>(&operation)) call = &prepare->body.call;
+  decltype(ShardTime::choices) choices;
+  if (call == nullptr) return choices;
+  auto result = step.result.nested.begin();
+  for (const kv::redis::Words& words : call->commands) {
+    if (!slots.Contains(sharding::SlotOf(kv::redis::RoutingKeyOf(words)))) continue;
+    const std::string reply =
+        result == step.result.nested.end() ? "" : (result++)->value.value_or("");
+    if (words[0] != "spop" && words[0] != "srem" && words[0] != "xadd") continue;
+    std::vector<std::string> chosen(words.begin() + 2, words.end());
+    if (words[0] != "srem" && !reply.empty()) chosen = RespTexts(reply);
+    choices[words[1]].push_back(chosen);
+  }
+  return choices;
+}
+
 ShardTime TimeOfStep(const ReplayedStep& step, const sharding::SlotRange& slots) {
   return {slots, static_cast<int64_t>(step.after.expiry.clock_ms),
-          step.log_time.time_since_epoch() / std::chrono::milliseconds(1)};
+          step.log_time.time_since_epoch() / std::chrono::milliseconds(1),
+          ChoicesOfStep(step, slots)};
 }
 
 }  // namespace
@@ -158,7 +201,7 @@ void KeyOracle::OnStep(const ReplayedStep& step) {
       if (!txn->commit.has_value() || step.after.txns.FindPart(part->id) != nullptr) continue;
       for (const kv::KeyLock& lock : part->keys) {
         if (step.slot_range.Contains(lock.slot) && recorded.contains(lock.key))
-          changes.emplace(lock.key, ReadKeyState(step.state, lock.key));
+          changes.emplace(lock.key, ReadKeyState(run_.record, step.state, lock.key));
       }
     }
   } else {
@@ -166,7 +209,7 @@ void KeyOracle::OnStep(const ReplayedStep& step) {
     for (const auto& [key, events] : recorded) {
       if (step.Is<kv::SweepShard>()) run_.record.Fail("invented: a sweep records changes");
       if (step.slot_range.Contains(sharding::SlotOf(key)) && !changes.contains(key))
-        changes.emplace(key, ReadKeyState(step.state, key));
+        changes.emplace(key, ReadKeyState(run_.record, step.state, key));
     }
   }
   std::map<std::string, NumberRange> versions;
@@ -238,10 +281,10 @@ KeyOracle::Changes KeyOracle::ChangesOf(const ReplayedStep& step) const {
   for (const auto& [row_key, row] : step.rows) {
     if (kv::IsLeaseRowKey(row_key) && !kv::IsKeyListRowKey(row_key))
       add_lease(kv::DecodeLeaseRowKey(row_key), false);
-    if (row_key < kv::AllDataRowsBegin() || row_key >= kv::DataRowsEnd(0)) continue;
-    const std::string key(kv::UserKey(row_key));
+    if (!kv::IsRowOfDatabase(row_key)) continue;
+    const std::string key = NameIn(kv::KeyspaceOfRow(row_key), std::string(kv::UserKey(row_key)));
     if (step.slot_range.Contains(sharding::SlotOf(key)))
-      changes[key] = ReadKeyState(step.state, key);
+      changes[key] = ReadKeyState(run_.record, step.state, key);
   }
   // Two renewals within a millisecond write the same row.
   const auto* const renew = std::get_if<kv::RenewLease>(&step.command.operation);
@@ -255,7 +298,8 @@ NumberRange KeyOracle::AddEvents(const ReplayedStep& step, const std::string& ke
                                  const KeyState& state, std::vector<KeyEvent> recorded,
                                  const ChangeHistory::Origin& origin) {
   using enum KeyEvent::Type;
-  std::vector<ChangeHistory::Change>& changes = history_.slots[sharding::SlotOf(key)][key];
+  ChangeHistory& history = DatabaseOf(key) == 0 ? history_ : unwatched_history_;
+  std::vector<ChangeHistory::Change>& changes = history.slots[sharding::SlotOf(key)][key];
   const bool had_row = !changes.empty() && changes.back().event.type == kPut;
   const bool had_expired = had_row && timeline_.Newest(key) == nullptr;
   int64_t newest = changes.empty() ? 0 : changes.back().event.version.min;
@@ -270,7 +314,7 @@ NumberRange KeyOracle::AddEvents(const ReplayedStep& step, const std::string& ke
             state->value,
             state->created_version,
             state->expire_unix_ms,
-            state->fields.list != nullptr,
+            state->fields.type,
             !state->lease.empty()};
   } else if (recorded.size() > 1) {
     last.type = kDelete;

@@ -63,7 +63,8 @@ class KeyOracle {
   std::map<sharding::Slot, std::string> keys_of_slots_;  // any key of each
   Timeline timeline_;
   ChangeHistory history_;
-  Changes expiring_;  // the keys and leases that exist and have a deadline
+  ChangeHistory unwatched_history_;  // of the second database
+  Changes expiring_;                 // the keys and leases that exist and have a deadline
   std::map<kv::TxnId, Transaction> transactions_;
   uint64_t commands_ = 0;
   Duration last_locked_{};

@@ -1,6 +1,7 @@
 #include "tests/simulation/store/oracle/leftovers.h"
 
 #include <cstdint>
+#include <set>
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
@@ -27,6 +28,7 @@ std::string LeftoverInRows(const storage::Engine& engine, ShardId shard, KeptSta
   if (!state.ok()) return "a state that cannot be read";
   uint64_t hashes = 0;
   uint64_t fields = 0;
+  std::set<uint64_t> trees;  // the audit of the rows looks at their pages
   const auto rows = engine.NewIterator();
   for (rows->Seek(kv::AllDataRowsBegin()); rows->Valid(); rows->Next()) {
     const auto is_like = [&rows](const std::string& key) { return rows->key()[0] == key[0]; };
@@ -35,9 +37,11 @@ std::string LeftoverInRows(const storage::Engine& engine, ShardId shard, KeptSta
       if (row.expiry.is_set() || row.lease != 0) return "the row of an expired key";
       if (!row.is_collection()) continue;
       ++hashes;
-      fields += kv::DecodeCollectionHead(row.value).value().fields;
+      const kv::redis::CollectionHead head = kv::DecodeCollectionHead(row.value).value();
+      if (kv::IsTreeType(head.type)) trees.insert(head.id);
+      if (head.type == kv::ValueType::kHash) fields += head.fields;
     } else if (is_like(kv::FieldRowsPrefix(0))) {
-      --fields;
+      if (!trees.contains(kv::DecodeFieldRowKey(rows->key()).hash)) --fields;
     } else if (is_like(kv::OwnerRowKey(0))) {
       --hashes;
     } else if (!kept.history || !(is_like(kv::ChangeRowKey(0)) || is_like(kv::RangeRowKey({})) ||

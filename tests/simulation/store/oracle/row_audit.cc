@@ -8,7 +8,9 @@
 
 #include "base/coding.h"
 #include "kv/applied_state.h"
+#include "kv/redis/tree_pages.h"
 #include "kv/rows/rows.h"
+#include "tests/simulation/backup/stored_tree.h"
 
 namespace flotilla::simulation::store {
 
@@ -29,18 +31,21 @@ class RowAudit {
     if (key >= owners_begin_) return TakeOwner(key, value);
     if (key != kv::DroppedRowKey(applied_.expiry.dropped_begin + dropped_++))
       return "a dropped hash out of turn";
+    if (const auto pages = kv::DecodeDroppedPages(value)) return TakeDroppedPages(*pages);
     const uint64_t hash = kv::DecodeFieldRowKey(value).hash;
     if (hashes_.contains(hash)) return "a hash that is both dropped and in use";
     dropped_hashes_.insert(hash);
-    if (const auto left = unowned_.find(hash); left != unowned_.end() && left->second >= value)
-      unowned_.erase(left);
+    std::erase_if(fields_[hash],
+                  [&](const auto& field) { return kv::FieldRowKey(hash, field.first) >= value; });
     return nullptr;
   }
 
-  const char* Finish() const {
+  const char* Finish() {
     const kv::ExpiryState& expiry = applied_.expiry;
     if (!unindexed_.empty()) return "a key whose deadline is not in the index";
-    if (!unowned_.empty()) return "fields that nothing will reap";
+    for (const auto& [id, fields] : fields_) {
+      if (!fields.empty() && !hashes_.contains(id)) return "fields that nothing will reap";
+    }
     // From cluster version 3 on, the count only tells whether hashes may lack owner rows.
     const bool counts = expiry.owning_keys > 0 && expiry.passes_left == 0;
     if (counts && owning_keys_ != expiry.owning_keys)
@@ -49,9 +54,15 @@ class RowAudit {
     if (dropped_ != expiry.dropped_end - expiry.dropped_begin)
       return "a wrong count of dropped hashes";
     for (const auto& [id, hash] : hashes_) {
+      if (!hash.has_owner_row && expiry.owning_keys == 0) return "a hash without an owner row";
+      if (kv::IsTreeType(hash.head.type)) {
+        const StoredTree tree(hash.value, fields_[id]);
+        if (!tree.error.empty()) return "a tree that is broken, or that the reaper will break";
+        if (tree.has_unused_fields) return "pages that nothing will reap";
+        continue;
+      }
       if (hash.orders.size() != hash.head.fields) return "a hash with a wrong count of fields";
       if (hash.bytes != hash.head.bytes) return "a hash with a wrong count of bytes";
-      if (!hash.has_owner_row && expiry.owning_keys == 0) return "a hash without an owner row";
     }
     return nullptr;
   }
@@ -60,6 +71,7 @@ class RowAudit {
   struct Hash {
     kv::redis::CollectionHead head;
     std::string key;
+    std::string value;
     bool has_owner_row = false;
     std::set<uint64_t> orders;
     uint64_t bytes = 0;
@@ -75,10 +87,13 @@ class RowAudit {
     }
     if (!row->is_collection()) return nullptr;
     const auto head = kv::DecodeCollectionHead(row->value).value_or(kv::redis::CollectionHead());
-    if (head.fields == 0) return "an empty hash";
+    if (head.fields == 0 && head.type != kv::ValueType::kStream) return "an empty collection";
     if (head.id > applied_.revision) return "a hash whose id is still to be given out";
     const bool is_new =
-        hashes_.emplace(head.id, Hash{.head = head, .key = std::string(key)}).second;
+        hashes_
+            .emplace(head.id,
+                     Hash{.head = head, .key = std::string(key), .value = std::string(row->value)})
+            .second;
     return is_new ? nullptr : "two keys of one hash";
   }
 
@@ -105,17 +120,38 @@ class RowAudit {
     const auto found = hashes_.find(id);
     if (found == hashes_.end()) {
       has_leftovers_ = true;
-      return unowned_.erase(id) == 0 ? "an owner row without fields" : nullptr;
+      fields_.erase(id);
+      return nullptr;
     }
     found->second.has_owner_row = true;
     return found->second.key == value ? nullptr : "an owner row that names another key";
   }
 
+  // Removes what the reaper is going to, so that exactly the rows of the tree must remain.
+  const char* TakeDroppedPages(kv::DroppedPagesRow row) {
+    std::map<std::string, std::string>& fields = fields_[row.collection];
+    const auto drop_member = [&](std::string_view element) {
+      if (row.dropped.stamp == 0) return;
+      const auto member = fields.find(kv::redis::MemberFieldOf(element));
+      if (member != fields.end() &&
+          kv::redis::DecodeMemberRow(member->second).stamp < row.dropped.stamp)
+        fields.erase(member);
+    };
+    for (std::vector<uint64_t>& pages = row.dropped.pages; !pages.empty();) {
+      const uint64_t number = pages.back();
+      pages.pop_back();
+      const auto page = fields.extract(kv::redis::PageField(number));
+      if (!page.empty() && !kv::redis::ExpandPage(number, page.mapped(), pages, drop_member))
+        return "a dropped page that cannot be read";
+    }
+    return nullptr;
+  }
+
   const char* TakeField(std::string_view key, std::string_view value) {
     const uint64_t id = kv::DecodeFieldRowKey(key).hash;
     const auto found = hashes_.find(id);
-    if (found == hashes_.end()) {
-      unowned_.try_emplace(id, key);
+    if (found == hashes_.end() || kv::IsTreeType(found->second.head.type)) {
+      fields_[id].emplace(kv::DecodeFieldRowKey(key).field, kv::DecodeFieldRow(value).value);
       return nullptr;
     }
     Hash& hash = found->second;
@@ -139,7 +175,8 @@ class RowAudit {
   std::set<uint64_t> dropped_hashes_;
   bool has_leftovers_ = false;
   std::map<uint64_t, Hash> hashes_;
-  std::map<uint64_t, std::string> unowned_;  // the first field of each hash without a key
+  // Of the trees, and of the collections without a key.
+  std::map<uint64_t, std::map<std::string, std::string>> fields_;
   uint64_t owning_keys_ = 0;
   uint64_t dropped_ = 0;
 };

@@ -92,7 +92,7 @@ void TxnOracle::CheckUnlocking(const ReplayedStep& step, const kv::TxnId& id) {
   const kv::TxnPart& part = *step.before.txns.FindPart(id);
   for (const std::string& key : OwnIntents(part, step.after)) {
     // An intent changes its row, unless the call has created the key and deleted it again.
-    const std::string row_key = kv::DataRowKey(0, key);
+    const std::string row_key = kv::DataRowKey(part.keyspace, key);
     const bool is_applied =
         step.rows.contains(row_key) ||
         (!step.state.rows().contains(row_key) && outcomes_.Commits(id, part.prepared.position));
