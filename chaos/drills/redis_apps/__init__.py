@@ -1,1 +1,1 @@
-"""Debian's Redis libraries, unchanged, while a shard is split and a leader is killed."""
+"""Debian's Redis libraries and job queues, unchanged, under faults."""
