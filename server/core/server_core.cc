@@ -38,6 +38,7 @@ absl::Status ServerCore::Start(const node::NodeOptions& node_options) {
 
 void ServerCore::Stop(Duration limit, Task done) {
   watch_hub_->Stop();
+  if (redis_service_.has_value()) redis_service_->blocked.Stop();
   node_->Stop(limit, std::move(done));
 }
 

@@ -99,6 +99,7 @@ std::string Converse(std::string_view input, server::RequestMetrics& metrics) {
   std::string replies;
   do {
     world.RunFor(std::chrono::minutes(1));
+    connection->OnHangUp();  // ends a blocking command
     replies += connection->output();
     connection->OnSent(connection->output().size());
   } while (!connection->IsIdle());

@@ -203,11 +203,14 @@ Reply GetConfig(Client& client, const Words& words) {
   return MapHead(count, client.resp3) + pairs;
 }
 
-// The layout of hashes in Redis's memory has no meaning here, so any value is true.
+// The layout of collections in Redis's memory has no meaning here, so any value is true.
 Reply SetConfig(Client& /*client*/, const Words& words) {
   if (words.size() % 2 == 1) return kSyntaxError;
   for (size_t i = 2; i < words.size(); i += 2) {
-    if (absl::AsciiStrToLower(words[i]).starts_with("hash-max-")) continue;
+    const std::string name = absl::AsciiStrToLower(words[i]);
+    const std::string type = name.substr(0, name.find("-max-"));
+    const bool is_encoding = type == "hash" || type == "list" || type == "set" || type == "zset";
+    if ((is_encoding && type != name) || name == "list-compress-depth") continue;
     return Error(absl::StrCat("ERR CONFIG SET '", words[i],
                               "' is not supported; flotillad takes its settings at the start"));
   }

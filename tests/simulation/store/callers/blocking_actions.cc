@@ -218,8 +218,9 @@ class QueueRound {
       if (!is_due || run_.safety_phase || began_under_faults_) one.excused_until = now;
       if (now - one.excused_until > kWakeUpMax)
         return run_.record.Fail("liveness: lost wake-up of " + DescribeCommands({one.words}));
-      const bool may_hang_up = has_own_keys_ && one.words[0] == "blpop" && run_.safety_phase;
-      if (may_hang_up && random_.Chance(1, 20)) HangUp(one);
+      const bool may_hang_up =
+          has_own_keys_ && (one.words[0] == "blpop" || one.words[0] == "brpop");
+      if (may_hang_up && random_.Chance(1, 8)) HangUp(one);
       if (!is_due) unserved = &one;
     }
     if (unserved != nullptr && run_.safety_phase && random_.Chance(1, 10))
