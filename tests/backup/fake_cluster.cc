@@ -29,10 +29,10 @@ FakeCluster::FakeCluster(ClusterId id) : id_(id) {
 }
 
 kv::CommandResult FakeCluster::Do(ShardId shard, kv::Operation operation,
-                                  kv::WriteIdentity identity) {
+                                  kv::WriteIdentity identity, uint32_t keyspace) {
   Shard& one = shards_.at(shard);
-  const std::string command =
-      kv::EncodeCommand({.identity = identity, .operation = std::move(operation)});
+  const std::string command = kv::EncodeCommand(
+      {.keyspace = keyspace, .identity = identity, .operation = std::move(operation)});
   const raft::Entry& entry = one.log.emplace_back(
       raft::Entry{one.machine->applied().index.next(), Term(1), raft::EntryKind::kCommand,
                   MakeBytes(kv::EncodeEntryPayload(WallNow() + skews[shard], {command}, elapsed))});
@@ -158,7 +158,7 @@ absl::StatusOr<Cluster::Entries> FakeCluster::ReadLog(ShardId shard, LogIndex af
 }
 
 absl::StatusOr<kv::CommandResult> FakeCluster::Restore(ShardId shard, const kv::RestorePage& page) {
-  return Do(shard, page);
+  return Do(shard, page, {}, page.database);
 }
 
 }  // namespace flotilla::backup

@@ -37,7 +37,8 @@ class FakeCluster final : public Cluster {
   explicit FakeCluster(ClusterId id = ClusterId(11));
 
   // Each entry and each look at the clock take a millisecond.
-  kv::CommandResult Do(ShardId shard, kv::Operation operation, kv::WriteIdentity identity = {});
+  kv::CommandResult Do(ShardId shard, kv::Operation operation, kv::WriteIdentity identity = {},
+                       uint32_t keyspace = 0);
   ShardId OwnerOf(sharding::Slot slot) const;
   // Returns the version.
   uint64_t Put(const std::string& key, const std::string& value, uint64_t ttl_ms = 0);

@@ -39,12 +39,12 @@ class BackupOfTxns : public BackupRig {
   }
   KeyValues KeysAt(WallTime time) {
     KeyValues keys;
-    const absl::Status visited =
-        VisitKeys(Load(), {store_, memory_.disk, memory_.engines, "shard"}, {.time = time},
-                  [&keys](const RebuiltShard&, std::string_view key, const kv::DataRow& row) {
-                    keys.emplace(key, row.value);
-                    return absl::OkStatus();
-                  });
+    const absl::Status visited = VisitKeys(
+        Load(), {store_, memory_.disk, memory_.engines, "shard"}, {.time = time},
+        [&keys](const RebuiltShard&, uint32_t, std::string_view key, const kv::DataRow& row) {
+          keys.emplace(key, row.value);
+          return absl::OkStatus();
+        });
     EXPECT_TRUE(visited.ok()) << visited;
     return keys;
   }

@@ -247,7 +247,7 @@ std::vector<Codec> ExpiryAndRedisCodecs() {
            .recode = Recode<DecodeDataRow, EncodeDataRow>,
            .open_ended = true},
           {.name = "read_result_with_expiry",
-           .golden = EncodeReadResult({.rows = {Row{"k", "", 9, 8, 6, true}}}),
+           .golden = EncodeReadResult({.rows = {Row{"k", "", 9, 8, 6, ValueType::kHash}}}),
            .recode = Recode<DecodeReadResult, EncodeReadResult>}};
 }
 
@@ -308,7 +308,8 @@ std::vector<Codec> CoordinationCodecs() {
                  Recode<DecodeReadRequest, EncodeReadRequest>};
   };
   const LeaseId lease{{258}, 7};
-  const ChangePage page{{{Change::Type::kPut, 7, {"k", "v", 9, 8, 0, false, true}}}, 9, true, true};
+  const ChangePage page{
+      {{Change::Type::kPut, 7, {"k", "v", 9, 8, 0, ValueType::kString, true}}}, 9, true, true};
   std::vector<Codec> codecs = {
       command("grant_lease", GrantLease{"k", 1000}),
       command("renew_lease",

@@ -53,6 +53,15 @@ TEST_F(TxnLocks, EverythingThatReadsAnIntentWaits) {
   EXPECT_EQ(other_.Apply({system_row}).at(0).code, ResultCode::kOk);
 }
 
+TEST_F(TxnLocks, ATransactionLocksOneDatabaseAndAHoldAll) {
+  Prepare({.operations = {Put{a_}, Put{b_}}});
+  const Command put{.keyspace = 1, .operation = Put{b_}};
+  EXPECT_EQ(other_.Apply({put}).at(0).code, ResultCode::kOk);
+  EXPECT_EQ(other_.Read({.keyspace = 1, .operation = ScanPage()}).rows.size(), 1U);
+  HoldAll();
+  EXPECT_EQ(other_.Apply({put}).at(0).code, ResultCode::kLocked);
+}
+
 TEST_F(TxnLocks, OnlyWritesWaitForWhatATransactionHasRead) {
   other_.Do(Put{b_});
   Prepare({.conditions = {Exists(b_)}, .ranges = {{"{", "|", 0}}, .operations = {Put{a_}}});

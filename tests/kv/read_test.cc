@@ -260,7 +260,7 @@ TEST(Read, RefusesMalformedRequests) {
   constexpr auto kInvalid = absl::StatusCode::kInvalidArgument;
   EXPECT_EQ(code({.operation = Get{""}}), kInvalid);
   EXPECT_EQ(code({.operation = Get{std::string(max_key + 1, 'k')}}), kInvalid);
-  EXPECT_EQ(code({.keyspace = 1, .operation = Get{"k"}}), kInvalid);
+  EXPECT_EQ(code({.keyspace = kDatabaseCount, .operation = Get{"k"}}), kInvalid);
   EXPECT_EQ(code({.operation = BatchGet{{"k", ""}}}), kInvalid);
   EXPECT_EQ(code({.operation = BatchGet{std::vector<std::string>(1001, "k")}}), kInvalid);
   EXPECT_EQ(code({.operation = ScanPage{.max_rows = 0}}), kInvalid);

@@ -110,7 +110,7 @@ TEST_F(Restore, APageForOtherSlotsOrWithAnUnreadableRowIsRefused) {
   Take({.step = Step::kBegin});
   EXPECT_EQ(Take({.step = Step::kRows, .slot_range = {{0}, {9}}}).code, ResultCode::kWrongShard);
   EXPECT_EQ(Take({.step = Step::kRows, .keys = {{"k", "v", 1, 2}}}).code, ResultCode::kInvalid);
-  EXPECT_EQ(Take({.step = Step::kRows, .keys = {{"k", "", 1, 1, 0, true}}}).code,
+  EXPECT_EQ(Take({.step = Step::kRows, .keys = {{"k", "", 1, 1, 0, ValueType::kHash}}}).code,
             ResultCode::kInvalid);
   EXPECT_EQ(Take({.step = Step::kRows, .sessions = {{"no token"}}}).code, ResultCode::kInvalid);
 }

@@ -114,7 +114,7 @@ TEST(StateMachine, GivesEveryWriteTheNextVersionAcrossKeys) {
 TEST(StateMachine, RefusesInvalidCommandsOneByOne) {
   TestShard shard;
   const auto results = shard.Apply({{.operation = Put{"", "v"}},
-                                    {.keyspace = 1, .operation = Put{"k", "v"}},
+                                    {.keyspace = kDatabaseCount, .operation = Put{"k", "v"}},
                                     {.operation = Put{"k", "v"}}});
   EXPECT_EQ(results[0], (CommandResult{.code = ResultCode::kInvalid}));
   EXPECT_EQ(results[1], (CommandResult{.code = ResultCode::kInvalid}));

@@ -123,9 +123,14 @@ TEST(Validate, RefusesBadRanges) {
               AllOf(HasSubstr("4098"), HasSubstr("4097")));
 }
 
+TEST(Validate, RefusesLeasesOutsideDatabase0) {
+  EXPECT_THAT(ValidationError(Command{.keyspace = 1, .operation = GrantLease{"k", 10'000}}),
+              HasSubstr("only database 0"));
+}
+
 TEST(Validate, RefusesAnUnknownKeyspace) {
-  EXPECT_THAT(ValidationError(Command{.keyspace = 3, .operation = Put{"k", ""}}),
-              HasSubstr("keyspace 3"));
+  EXPECT_THAT(ValidationError(Command{.keyspace = 16, .operation = Put{"k", ""}}),
+              HasSubstr("keyspace 16"));
 }
 
 TEST(Validate, RefusesAMalformedIdentity) {

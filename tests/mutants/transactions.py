@@ -95,7 +95,7 @@ MUTANTS: list[Mutant] = [
            LOCKS, "Expiry{deadline_ms}.HasPassed(clock_ms)",
            "Expiry{deadline_ms}.HasPassed(clock_ms / 1'000'000)", WRONG),
     mutant("reaper_ignores_locks", "The reaper deletes a key that a transaction is renewing.",
-           "kv/rows/reaper.cc", "row_key >= DataRowsEnd(0)",
+           "kv/rows/reaper.cc", "!IsRowOfDatabase(row_key)",
            "!row_key.empty()", (*OUTCOME, *WRONG)),
     mutant("intent_reports_an_expiry", "A watch sees a key expire that a transaction has renewed.",
            "kv/rows/key_rows.cc",

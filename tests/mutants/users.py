@@ -45,9 +45,9 @@ MUTANTS = [
            "A range without an end needs the rights of its first key.",
            "node/requests/permission_check.cc",
            "  const KeyRange range{use.key, use.range_end == nullptr ? successor : "
-           "*use.range_end};",
+           "*use.range_end, keyspace_};",
            "  const bool is_one_key = use.range_end == nullptr || use.range_end->empty();\n"
-           "  const KeyRange range{use.key, is_one_key ? successor : *use.range_end};"),
+           "  const KeyRange range{use.key, is_one_key ? successor : *use.range_end, keyspace_};"),
     mutant("failed_poll_renews_lease", "A poll that fails confirms the policy.",
            "server/core/access/policy_watch.cc",
            "if (!revision.ok() || asked_at < confirmed_) return;",

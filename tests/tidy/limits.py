@@ -30,7 +30,7 @@ FIXED = {
         kReasonCount kSignatureBytes kSlotCount kStays kSystemKeyspace kTemporarySuffixBytes kUnit
         kUserFollows kYearMs call_info.kLongest recovery_marks.kStep recovery_marks.kStepsMax
         secrets.kPasses session_merge.kAnswerBytesMax kMaxListedNodes kOpenCallBytes
-        kParsedFieldBytes kTicketBytesMax kTicketParts kAllShards kSafeEntryBytes kTtlOfAbsentKey
+        kParsedFieldBytes kTicketBytesMax kTicketParts kAllShards kDatabaseCount kSafeEntryBytes kTtlOfAbsentKey
         kSignBit""",
     "dictated by Redis, Lua or LevelDB": """
         kAlwaysGrantedBytes kBlockStartBytes kBulkBytesBeforeLogin kBulkBytesMax

@@ -53,6 +53,9 @@ TEST(ClusterVersion, EachKindNeedsTheVersionOfTheFirstReleaseThatHadIt) {
     command.back() = static_cast<char>(kind);
     // The version of a swap also depends on its condition.
     if (kind == 17) command = EncodeCommand({.operation = CompareAndSwap{{.key = "k"}, "v", 5}});
+    // The versions of these two depend on the types of their keys.
+    if (kind == 19) command = EncodeCommand({.operation = redis::Call()});
+    if (kind == 21) command = EncodeCommand({.operation = RestorePage()});
     // These two exist only within a batch.
     if (kind == 24) command = EncodeCommand({.operation = Batch{{SetValue{"k", "v"}}}});
     if (kind == 25) command = EncodeCommand({.operation = Batch{{ReadKey{"k"}}}});
@@ -82,6 +85,8 @@ TEST(ClusterVersion, AVersionHasTheRequestsOfAllEarlierOnes) {
 TEST(ClusterVersion, SystemRowsAreWrittenFromVersion2OnAndReadAtAny) {
   EXPECT_EQ(VersionNeededBy(EncodeCommand({.keyspace = kSystemKeyspace, .operation = Put{}})), 2);
   EXPECT_EQ(VersionNeededBy(ReadRequest{kSystemKeyspace, Get{"k"}}), 1);
+  EXPECT_EQ(VersionNeededBy(EncodeCommand({.keyspace = 1, .operation = Put{}})), 4);
+  EXPECT_EQ(VersionNeededBy(ReadRequest{1, Get{"k"}}), 4);
 }
 
 TEST(ClusterVersion, RedisReadsAndCountsOfBytesNeedVersion2) {

@@ -92,6 +92,9 @@ def test_a_grant_counts_in_one_database(make_cluster: MakeCluster, tmp_path: pat
     assert ada("script", "flush").startswith(b"-NOPERM")
     assert b"db2" not in ada("info", "keyspace")
     assert ada("set", "a", "1" * 2000) == OK
+    hot_keys = web.tool(node, "shard", "hot-keys", "--json", FLOTILLA_USER="ada",
+                        FLOTILLA_PASSWORD=web.ADA_PASSWORD)
+    assert '"database":1' in hot_keys and "secret" not in hot_keys
     web.as_root(node, "user", "limit", "ada", "--stored", 1000)
     wait_until(lambda: ada("set", "b", "1").startswith(b"-QUOTA"), "the quota counts database 1")
     assert ada.pipeline([["flushall"], ["dbsize"]]) == [OK, b":0\r\n"]

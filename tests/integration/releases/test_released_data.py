@@ -238,6 +238,10 @@ def check_data_folder(recording: pathlib.Path, make_store: MakeStore, folder: pa
     for row in recorded["rows"]:
         if "expire_time_ms" in row:
             assert 0 <= TTL_DAYS * 86_400 - int(store.redis()("TTL", row["key"])[1:]) < 3600
+    # Export looks for other databases, which this cluster version may not have.
+    assert '"hash":' in store.administer("export --prefix early/")
+    if recording.name != "6887283":
+        assert '"hash":' in store.administer("export --prefix early/ --snapshot")
     store.administer("cluster upgrade")
     store.administer("put after-the-upgrade v")
     check_unfinished_work(store, recording, is_restored=False)
@@ -258,6 +262,24 @@ def test_what_a_release_wrote_reads_the_same(
         check: Callable[..., None], recording: pathlib.Path, make_store: MakeStore,
         tmp_path: pathlib.Path) -> None:
     check(recording, make_store, tmp_path)
+
+
+def test_other_databases_wait_for_the_upgrade(make_store: MakeStore,
+                                              tmp_path: pathlib.Path) -> None:
+    unpack(SOURCE / "tests/golden/releases/1fd9ccd/data.tar.xz.base64", tmp_path / "node1/data")
+    store = make_store(tmp_path)
+    store.wait_until_listed()
+    redis, cache = store.redis(), store.redis()
+    cache("SELECT", 1)
+    for reply in [cache("FLUSHDB"), cache("DEL", "early/plain"), cache("GET", "early/plain"),
+                  cache("EVAL", "return redis.call('del', KEYS[1])", 1, "early/plain")]:
+        assert b"needs cluster version 4" in reply
+    grant = "role grant early --database 1 --write ''"
+    assert "cluster version 4" in store.administer(f"{grant} 2>&1 || true")
+    assert redis.pipeline([["EXISTS", "early/plain"], ["FLUSHALL"]]) == [b":1\r\n", b"+OK\r\n"]
+    store.administer("cluster upgrade")
+    store.administer(grant)
+    assert (cache("SET", "k", "v"), redis("DBSIZE")) == (b"+OK\r\n", b":0\r\n")
 
 
 @pytest.mark.parametrize("recording", RECORDINGS, ids=lambda path: path.name)
