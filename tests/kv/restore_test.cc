@@ -81,6 +81,16 @@ TEST_F(Restore, ASessionThatHasReadARowNeedsVersion3) {
   EXPECT_EQ(at_version_3->front().results.front().code, ResultCode::kOk);
 }
 
+TEST_F(Restore, AFieldAboveTheValueLimitNeedsVersion4) {
+  Take({.step = Step::kBegin});
+  const RestorePage page{.step = Step::kRows,
+                         .fields = {{"k", 1, "p", std::string(Limits().max_value_bytes + 9, 'v')}}};
+  shard_.UseVersion3();
+  EXPECT_EQ(Take(page).code, ResultCode::kCompareFailed);
+  shard_.UseVersion4();
+  EXPECT_EQ(Take(page).code, ResultCode::kOk);
+}
+
 TEST_F(Restore, ALatePageChangesNothing) {
   Fill({.keys = {{"k", "old", 9, 9}}});
   shard_.Do(Delete{"k"});

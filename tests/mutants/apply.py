@@ -74,7 +74,8 @@ MUTANTS = [
         wrong="A compare-and-swap compares with any value that is there.",
         changes=(
             Change("kv/apply/data_operations.cc",
-                   "return row.has_value() && !row->is_collection() && row->value == condition.value;",
+                   "return row.has_value() && !row->is_collection() && "
+                   "row->value == condition.value;",
                    "return row.has_value() && !condition.value.empty();"),
         ),
         expected=("not linearizable",)),

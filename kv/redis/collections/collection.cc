@@ -47,7 +47,7 @@ void Collection::Insert(uint64_t rank, std::span<const std::string_view> element
 void Collection::Erase(uint64_t first, uint64_t count) {
   // Both are part of the log's meaning.
   FLOTILLA_LIMIT(uint64_t, kElementsErasedAtOnce, 256, 1);
-  constexpr uint64_t kBytesErasedAtOnce = 1 << 20;
+  FLOTILLA_LIMIT(uint64_t, kBytesErasedAtOnce, 1 << 20, 64);
   if (count == 0 || empty()) return;
   is_changed_ = true;
   const bool is_long =
@@ -119,7 +119,7 @@ std::optional<std::string> Collection::FindMember(std::string_view member) const
 uint64_t Collection::ScanMembers(uint64_t cursor, uint64_t count,
                                  absl::FunctionRef<void(std::string_view element)> visit) const {
   FLOTILLA_LIMIT(uint64_t, kMembersScannedWhole, 128, 1);  // as in Redis
-  constexpr size_t kScannedBytesMax = 256 << 10;
+  FLOTILLA_LIMIT(size_t, kScannedBytesMax, 256 << 10, 16 << 10);
   if (!HasMemberRows(head()) ||
       (size() <= kMembersScannedWhole && head().bytes <= kScannedBytesMax)) {
     Walk(0, Direction::kForward, [&visit](std::string_view element) {

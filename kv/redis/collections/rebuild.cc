@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/limit.h"
 #include "kv/redis/collections/collection.h"
 
 namespace flotilla::kv::redis {
@@ -41,14 +42,14 @@ void Rebuild(Store& store, const Item& item, const std::string& key, EmitCommand
 void RebuildInBatches(Store& store, const Item& item, const Words& command_and_key,
                       EmitCommand emit,
                       absl::FunctionRef<void(std::string_view element, Words& words)> append) {
-  constexpr size_t kBatchBytes = 64 << 10;
+  FLOTILLA_LIMIT(size_t, kRebuiltBytes, 64 << 10, 1024);
   Words words = command_and_key;
   size_t bytes = 0;
   Collection(store, {}, item.type(), item)
       .Walk(0, Direction::kForward, [&](std::string_view element) {
         append(element, words);
         bytes += 1 + element.size();
-        if (bytes < kBatchBytes) return true;
+        if (bytes < kRebuiltBytes) return true;
         bytes = 0;
         return emit(std::exchange(words, command_and_key));
       });

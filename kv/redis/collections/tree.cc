@@ -13,7 +13,7 @@ namespace {
 FLOTILLA_LIMIT(size_t, kTreePageBytes, 1024, 32);
 FLOTILLA_LIMIT(size_t, kSmallElementBytes, 256, 8);
 // Each command scans the pages that it passes, which takes long if their entries are tiny.
-constexpr size_t kTreePageEntries = 64;
+FLOTILLA_LIMIT(size_t, kTreePageEntries, 64, 4);
 
 bool IsLeaf(std::string_view page) { return page[0] == 0; }
 Decoder EntriesOf(std::string_view page) { return Decoder(page.substr(1)); }
@@ -89,7 +89,7 @@ size_t Tree::PrefixBytes() const {
 
 std::string* Tree::Child(std::string_view parent, const PageEntry& entry,
                          std::string* scratch) const {
-  constexpr size_t kPagesKeptByWalks = 64;
+  FLOTILLA_LIMIT(size_t, kPagesKeptByWalks, 64, 1);
   if (is_damaged_) return nullptr;
   std::string* page = nullptr;
   if (const auto kept = pages_.find(entry.page); kept != pages_.end()) {
@@ -298,7 +298,7 @@ void Tree::Link(uint64_t number, std::string& out) {
 
 void Tree::AdjustHeight() {
   // What the row of a member takes besides its element.
-  constexpr uint64_t kMemberRowBytes = 22;
+  constexpr uint64_t kBytesPerMemberRow = 22;
   while (!is_damaged_) {
     const PageSummary summary = SummaryOf(root_);
     if (IsOverfull(root_, summary.entries)) {
@@ -311,7 +311,7 @@ void Tree::AdjustHeight() {
     } else {
       if (summary.entries == 0) root_[0] = 0;
       head_.bytes = head_.added == 0 ? 0 : summary.bytes + 2 * summary.count;
-      if (HasMemberRows(head_)) head_.bytes += summary.bytes + kMemberRowBytes * summary.count;
+      if (HasMemberRows(head_)) head_.bytes += summary.bytes + kBytesPerMemberRow * summary.count;
       return;
     }
   }

@@ -122,6 +122,19 @@ def test_a_changing_list_is_exported_as_of_one_moment(target: Target) -> None:
     assert [job.encode() for part in parts for job in json.loads(part)["list"]] == JOBS
 
 
+def test_restore_into_a_new_cluster(make_flotilla: Callable[..., Target],
+                                    tmp_path: pathlib.Path) -> None:
+    old, new = make_flotilla("old"), make_flotilla("new")
+    fill(old)
+    longest = b"m" * 2**20
+    old.database(1).client.zadd("longest", {longest: 3})
+    tool(old.nodes[0], "backup", "create", tmp_path / "backup")
+    tool(new.nodes[0], "backup", "restore", tmp_path / "backup")
+    check(new)
+    assert new.database(1).client.zscore("longest", longest) == 3
+    assert new.database(15).client.zrank("zset", NAMES[777]) == 777
+
+
 def test_live_restore(make_flotilla: Callable[..., Target], tmp_path: pathlib.Path) -> None:
     cluster = make_flotilla("cluster")
     node, = cluster.nodes
@@ -152,5 +165,5 @@ def test_reads_and_events_name_the_type(target: Target) -> None:
                 (name, name != "string") for name in names]
     listings = [map(json.loads, tool(node, *words, "-o", "json").splitlines())
                 for words in (["scan"], ["scan", "--snapshot"], ["mget", *names])]
-    for rows in *listings, call(node, "GET", "/v1/keys").json["keys"]:
+    for rows in *listings, call(node, "GET", "/v1/keys?prefix=").json["keys"]:
         assert [row.get("value_type", "string") for row in rows] == names
