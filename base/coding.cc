@@ -81,13 +81,16 @@ uint64_t Decoder::Ordered64() { return __builtin_bswap64(TakeRaw<uint64_t>(*this
 
 uint64_t Decoder::LongVarint() {
   uint64_t value = 0;
-  for (int shift = 0; shift < 64 && !rest_.empty(); shift += 7) {
-    const auto byte = static_cast<uint8_t>(rest_.front());
-    rest_.remove_prefix(1);
+#pragma GCC unroll 10
+  for (size_t i = 0; i < 10; ++i) {
+    if (i == rest_.size()) break;
+    const auto byte = static_cast<uint8_t>(rest_[i]);
     // The tenth byte holds one bit only: more would not fit in 64.
-    if (shift == 63 && byte > 1) break;
-    value |= static_cast<uint64_t>(byte & 0x7f) << shift;
-    if (byte < 0x80) return value;
+    if (i == 9 && byte > 1) break;
+    value |= static_cast<uint64_t>(byte & 0x7f) << (7 * i);
+    if (byte >= 0x80) continue;
+    rest_.remove_prefix(i + 1);
+    return value;
   }
   Fail();
   return 0;
