@@ -7,7 +7,6 @@
 #include "absl/container/flat_hash_map.h"
 #include "base/check.h"
 #include "base/limit.h"
-#include "kv/cluster_version.h"
 #include "kv/redis/arguments.h"
 #include "sharding/slot.h"
 
@@ -57,9 +56,7 @@ const std::string* Call::FirstKey() const {
   return commands.empty() || commands[0].size() < 2 ? nullptr : &RoutingKeyOf(commands[0]);
 }
 
-uint32_t Call::VersionNeeded() const {
-  return AnyHas(*this, kSinceVersion4) ? kVersionWithCollections : 1;
-}
+uint32_t Call::VersionNeeded() const { return AnyHas(*this, kSinceVersion4) ? 4 : 1; }
 
 void Call::ListKeys(KeyVisitor use) const {
   for (const WatchedKey& one : watched) use({Access::kRead, one.key});

@@ -30,8 +30,9 @@ FIXED = {
         kReasonCount kSignatureBytes kSlotCount kStays kSystemKeyspace kTemporarySuffixBytes kUnit
         kUserFollows kYearMs call_info.kLongest recovery_marks.kStep recovery_marks.kStepsMax
         secrets.kPasses session_merge.kAnswerBytesMax kMaxListedNodes kOpenCallBytes
-        kParsedFieldBytes kTicketBytesMax kTicketParts kAllShards kDatabaseCount kSafeEntryBytes kTtlOfAbsentKey
-        kSignBit kStoredScoreBytes kTreeFieldExtraBytes""",
+        kParsedFieldBytes kTicketBytesMax kTicketParts kAllShards kDatabaseCount
+       
+        kSafeEntryBytes kTtlOfAbsentKey kSignBit kStoredScoreBytes kTreeFieldExtraBytes""",
     "dictated by Redis, Lua or LevelDB": """
         kAlwaysGrantedBytes kBlockStartBytes kBulkBytesBeforeLogin kBulkBytesMax
         kBytesHashedAsInRedis kLevel0BehindFiles kLevel0SlowdownFiles kLevel0StopFiles
@@ -54,7 +55,7 @@ FIXED = {
         kReaderReservationLimit key_search.kMostVisited
         kMaxOpenRequestBytes login_tickets.kLifetime resp_reader.kMaxLineBytes
         resp_reader.kMaxReplyBytes resp_reader.kMaxReplyDepth resp_reader.kMaxStringBytes
-        kProcessedBytesMax list_commands.kRunsMax""",
+        kProcessedBytesMax list_commands.kRunsMax kCopiedBytesMax kPoppedBytesMax""",
     "a margin for clocks, disks or peers, which is at its floor": """
         kAnswerCounts kAskAroundAfterwards kAskAroundWhileJoining kClockAgreementMs kClockRateParts
         kClockReadingLife kClockTolerance kConnectTime kEmptyForGood kLeastExpected

@@ -4,6 +4,8 @@
 #include <string_view>
 #include <vector>
 
+#include "flotilla/internal/v1/access_policy.pb.h"
+#include "server/core/access/policy_changes.h"
 #include "tests/server/core/redis_fixture.h"
 
 namespace flotilla::server::redis {
@@ -13,6 +15,37 @@ using testing::EndsWith;
 using testing::HasSubstr;
 using testing::Optional;
 using testing::StartsWith;
+
+class RedisConnectionTest : public RedisFixture {
+ protected:
+  explicit RedisConnectionTest(size_t answer_bytes = kAnswerBytes, bool knows_policy = true)
+      : RedisFixture(answer_bytes) {
+    if (knows_policy) guard_.Adopt(Policy::Of(stored_));
+  }
+
+  // Returns the login of a new administrator.
+  std::string EnableUsers() {
+    std::string token;
+    for (const auto change :
+         {v1::ACCESS_CHANGE_ADD_USER, v1::ACCESS_CHANGE_CREATE_TOKEN, v1::ACCESS_CHANGE_ENABLE}) {
+      v1::ChangeAccessRequest request;
+      request.set_change(change);
+      request.set_user("root");
+      request.add_roles("admin");
+      request.set_token_ttl_ms(3'600'000);
+      v1::ChangeAccessResponse response;
+      EXPECT_EQ(
+          ApplyChange(request, {.caller = "root", .now = clock_.WallNow()}, stored_, response),
+          absl::OkStatus());
+      token += response.token_secret();
+    }
+    guard_.Adopt(Policy::Of(stored_));
+    guard_.Confirm(clock_.Now());
+    return Encoded({"auth", token});
+  }
+
+  StoredPolicy stored_;
+};
 
 TEST_F(RedisConnectionTest, ALargeCommandBeforeTheLoginEndsTheConnection) {
   EnableUsers();
@@ -384,7 +417,7 @@ TEST_F(RedisReservationTest, AReadOnlyScriptInOneSlotRunsAfterItsReservation) {
 TEST_F(RedisReservationTest, AScriptGivesUpItsReservationWhileItWaitsForAnotherKey) {
   node_.on_read = [this, reads = 0](const node::ReadRequest&, node::ReadDone done) mutable {
     // The second run finds another name in the declared key, and that key never arrives.
-    if (++reads > 4) return;
+    if (++reads > 3) return;
     const kv::Row row{.value = kv::redis::EncodeCopy({.value = Count(reads), .version = 1})};
     Answer(node::ReadReply{.result = {.rows = {row}}}, std::move(done), Duration(0));
   };

@@ -15,12 +15,10 @@
 #include "base/background_pool.h"
 #include "base/logger.h"
 #include "base/metrics.h"
-#include "flotilla/internal/v1/access_policy.pb.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "kv/redis/key_copies.h"
 #include "node/api/errors.h"
-#include "server/core/access/policy_changes.h"
 #include "server/core/redis/connection.h"
 #include "tests/server/fake_node.h"
 #include "tests/server/inline_sequences.h"
@@ -43,17 +41,16 @@ inline std::string Repeated(const std::string& text, size_t times) {
 }
 
 // Every key has the same value, and every Redis command answers with it.
-class RedisConnectionTest : public testing::Test {
+class RedisFixture : public testing::Test {
  protected:
   using Connection = std::shared_ptr<RedisConnection>;
 
   static constexpr size_t kInputBytes = 2 << 20;
   static constexpr size_t kAnswerBytes = 4 << 20;
 
-  explicit RedisConnectionTest(size_t answer_bytes = kAnswerBytes, bool knows_policy = true)
+  explicit RedisFixture(size_t answer_bytes = kAnswerBytes)
       : gateway_(node_, executor_, clock_, logger_, metrics_,
                  {.max_unsent_bytes = answer_bytes, .guard = &guard_}) {
-    if (knows_policy) guard_.Adopt(Policy::Of(stored_));
     node_.shards.push_back({{.shard = ShardId(1), .slot_range = {{0}, {sharding::kSlotCount - 1}}},
                             {.leader = NodeId(1)}});
     node_.on_read = [this](const node::ReadRequest& request, node::ReadDone done) {
@@ -85,7 +82,7 @@ class RedisConnectionTest : public testing::Test {
       Answer(std::move(reply), std::move(done), commit_time_);
     };
   }
-  ~RedisConnectionTest() override { executor_.Stop(); }
+  ~RedisFixture() override { executor_.Stop(); }
 
   // Like a shard, this stops behind a large reply.
   std::vector<Reply> RepliesTo(const Call& call) {
@@ -107,27 +104,6 @@ class RedisConnectionTest : public testing::Test {
                        then(std::move(answer));
                        most_answer_bytes_ = std::max(most_answer_bytes_, gateway_.budget().used());
                      });
-  }
-
-  // Returns the login of a new administrator.
-  std::string EnableUsers() {
-    std::string token;
-    for (const auto change :
-         {v1::ACCESS_CHANGE_ADD_USER, v1::ACCESS_CHANGE_CREATE_TOKEN, v1::ACCESS_CHANGE_ENABLE}) {
-      v1::ChangeAccessRequest request;
-      request.set_change(change);
-      request.set_user("root");
-      request.add_roles("admin");
-      request.set_token_ttl_ms(3'600'000);
-      v1::ChangeAccessResponse response;
-      EXPECT_EQ(
-          ApplyChange(request, {.caller = "root", .now = clock_.WallNow()}, stored_, response),
-          absl::OkStatus());
-      token += response.token_secret();
-    }
-    guard_.Adopt(Policy::Of(stored_));
-    guard_.Confirm(clock_.Now());
-    return Encoded({"auth", token});
   }
 
   Connection Connect() {
@@ -174,7 +150,6 @@ class RedisConnectionTest : public testing::Test {
   NullLogger logger_;
   DeferredBackgroundPool hashing_;
   Guard guard_{clock_, executor_, hashing_, logger_, std::chrono::hours(1)};
-  StoredPolicy stored_;
   MetricsRegistry registry_;
   RequestMetrics metrics_{registry_};
   FakeNode node_;

@@ -2,13 +2,16 @@
 #include <chrono>
 #include <string>
 
+#include "flotilla/internal/v1/access_policy.pb.h"
 #include "tests/server/core/redis_fixture.h"
 
 namespace flotilla::server::redis {
 namespace {
 
-class RedisPipelineTest : public RedisConnectionTest {
+class RedisPipelineTest : public RedisFixture {
  protected:
+  RedisPipelineTest() { guard_.Adopt(Policy::Of(StoredPolicy())); }
+
   // Counts the commits that follow one another.
   int64_t RoundsOf(const std::string& pipeline) {
     const Connection connection = Connect();
