@@ -143,7 +143,8 @@ std::optional<UsageError> FindUnknownWord(const CLI::App& app,
 
 UsageError ExplainParseError(const CLI::App& command, const CLI::ParseError& error) {
   // The argument is not quoted, because it may have a password.
-  if (error.get_name() == "ExtrasError" && PathOf(command) == "copy") {
+  if (error.get_exit_code() == static_cast<int>(CLI::ExitCodes::ExtrasError) &&
+      PathOf(command) == "copy") {
     return WithHelp(command, "copy takes only options; write --from before the source's URL");
   }
   if (error.get_name() != "RequiredError") return WithHelp(command, error.what());

@@ -42,7 +42,11 @@ bool IsFromCluster(const absl::Status& status) {
 }
 
 Status ExplainOldRelease(const Status& status) {
-  if (status.reason() != "UNSUPPORTED") return status;
+  const bool is_unknown = status.reason() == "UNSUPPORTED" ||
+                          status.message() == "a malformed Redis command" ||
+                          status.message().starts_with("there is no keyspace");
+  // A node of this release says itself that the cluster's version is too low.
+  if (!is_unknown || status.message().find("cluster version") != std::string::npos) return status;
   return Status(Status::Fields{
       .code = status.code(),
       .message = "a node runs an older release, and this needs all nodes upgraded (" +

@@ -19,7 +19,8 @@ absl::Status ToAbsl(const Status& status);
 Status FromAbsl(const absl::Status& status);
 bool IsFromCluster(const absl::Status& status);
 
-// Rewords the refusal of a node that does not know Redis calls. Other errors stay as they are.
+// Rewords the refusal of a node that does not know Redis calls, a type or a database. Other errors
+// stay as they are.
 Status ExplainOldRelease(const Status& status);
 
 // A KeyWriter on a client, which outlives it.

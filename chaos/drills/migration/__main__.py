@@ -92,9 +92,8 @@ def sides(kind: str, keys: int, size: int) -> Iterator[tuple[Store, Target]]:
 
 @contextlib.contextmanager
 def writers(source: Store) -> Iterator[None]:
-    """Each creates, replaces and deletes up to 500 keys a second, and rotates a long queue."""
+    """Each creates, replaces and deletes up to 500 keys a second."""
     stopped = threading.Event()
-    source.write({QUEUE: Row([b"job %09d" % number for number in range(QUEUED_JOBS)])})
 
     def write(writer: int) -> int:
         count = 0
@@ -103,8 +102,6 @@ def writers(source: Store) -> Iterator[None]:
             source.write({key_of(number): random_row() if place else None
                           for place, number in enumerate(numbers)})
             count += len(numbers)
-            if isinstance(source, RedisStore) and count % 500 == 0:
-                source.client.rpoplpush(QUEUE, QUEUE)
         return count
 
     with concurrent.futures.ThreadPoolExecutor(WRITERS) as pool:
@@ -137,6 +134,21 @@ def copy_until_killed(source: Store, target: Target) -> float:
     return time.monotonic() - start
 
 
+def check_busy_queue(source: RedisStore, target: Target) -> None:
+    """Every job changes its position all the time, while the copier reads the list."""
+    source.write({QUEUE: Row([b"job %09d" % number for number in range(QUEUED_JOBS)])})
+    with concurrent.futures.ThreadPoolExecutor(1) as pool:
+        for _ in range(3):
+            copied = pool.submit(target.await_copy)
+            while concurrent.futures.wait([copied], 0.002).not_done:
+                source.client.rpoplpush(QUEUE, QUEUE)
+            copied.result()
+            jobs = target.client.lrange(QUEUE, 0, -1)
+            require(len(jobs) == len(set(jobs)) == QUEUED_JOBS, "a job is lost or doubled")
+    target.await_copy()
+    print(f"  each copy of a busy queue has all {QUEUED_JOBS:,} jobs once", flush=True)
+
+
 def check_verify(source: Store, target: Target, rows: dict[bytes, Row]) -> None:
     changed, deleted = random.sample(sorted(rows.keys() - {QUEUE}), 2)
     target.write({changed: Row(b"planted"), deleted: None, b"planted": Row(b"")})
@@ -160,10 +172,9 @@ def migrate(kind: str) -> Result:
                   "the killed copier's lock", flush=True)
             for _ in range(5):
                 target.await_copy()
-                if kind != "etcd":
-                    jobs = target.client.lrange(QUEUE, 0, -1)
-                    require(len(jobs) == len(set(jobs)) == QUEUED_JOBS, "a job is lost or doubled")
             memory_mib = peak_mib(copier.pid)
+            if isinstance(source, RedisStore):
+                check_busy_queue(source, target)
             stopped = time.monotonic()
         target.copy("--finish")
         target.write({b"switched": Row(b"yes")})

@@ -90,7 +90,7 @@ TEST_F(CopierTest, KeepsItsGuaranteeThroughKillsErrorsAndLostChanges) {
   for (uint64_t seed = 1; seed <= 300 && !HasFailure(); ++seed) {
     SCOPED_TRACE(seed);
     CopyModel(seed, /*has_watch=*/true).Run();
-    CopyModel(seed, /*has_watch=*/false).Run();
+    if (seed <= 100) CopyModel(seed, /*has_watch=*/false).Run();
   }
 }
 

@@ -14,7 +14,7 @@ from resp import add_redis_ports
 @pytest.fixture(scope="module")
 def shared_target(program: pathlib.Path,
                   tmp_path_factory: pytest.TempPathFactory) -> Iterator[Target]:
-    cluster = GrpcCluster(program, tmp_path_factory.mktemp("target"), size=1)
+    cluster = GrpcCluster(program, tmp_path_factory.mktemp("target"), 1, ["--http.keys"])
     add_redis_ports(cluster)
     yield Target(cluster.start().nodes)
     cluster.stop()

@@ -165,5 +165,5 @@ def test_reads_and_events_name_the_type(target: Target) -> None:
                 (name, name != "string") for name in names]
     listings = [map(json.loads, tool(node, *words, "-o", "json").splitlines())
                 for words in (["scan"], ["scan", "--snapshot"], ["mget", *names])]
-    for rows in *listings, call(node, "GET", "/v1/keys?prefix=").json["keys"]:
+    for rows in *listings, call(node, "GET", "/v1/keys").json["keys"]:
         assert [row.get("value_type", "string") for row in rows] == names
