@@ -115,4 +115,12 @@ std::optional<Reply> ParseScanOptions(std::span<const std::string> words, ScanOp
   return std::nullopt;
 }
 
+void RemoveOwnDatabase(std::vector<std::string>& copy, uint32_t database) {
+  const auto option =
+      std::adjacent_find(copy.begin() + 3, copy.end(), [&](const auto& name, const auto& value) {
+        return Is(name, "db") && value == std::to_string(database);
+      });
+  if (option != copy.end()) copy.erase(option, option + 2);
+}
+
 }  // namespace flotilla::kv::redis

@@ -7,6 +7,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "kv/redis/reply.h"
 
@@ -32,6 +33,10 @@ struct ScanOptions {
 };
 // `words` begin at the cursor. Returns the error, if there is one.
 std::optional<Reply> ParseScanOptions(std::span<const std::string> words, ScanOptions& options);
+
+// COPY refuses the option DB, because a shard cannot tell whether it names another database.
+// This removes the option if it names the current one.
+void RemoveOwnDatabase(std::vector<std::string>& copy, uint32_t database);
 
 }  // namespace flotilla::kv::redis
 

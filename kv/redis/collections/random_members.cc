@@ -8,6 +8,7 @@
 
 #include "base/decimal.h"
 #include "base/limit.h"
+#include "base/random.h"
 #include "kv/redis/collections/command_steps.h"
 #include "kv/redis/collections/members.h"
 
@@ -39,7 +40,7 @@ std::optional<Reply> ParseSample(const Words& words, std::string_view values_opt
 }
 
 // Has `add` list ranks below `size`: all in order if the sample covers them, or else random ones.
-Reply ListSample(const Request& request, const SampleOptions& sample, uint64_t size,
+Reply ListSample(const Request& request, Random& random, const SampleOptions& sample, uint64_t size,
                  absl::FunctionRef<bool(uint64_t rank, PairListing& listing)> add) {
   const bool is_single = request.words.size() == 2;
   if (size == 0) return is_single ? Null(request.resp3) : ArrayHead(0);
@@ -49,9 +50,9 @@ Reply ListSample(const Request& request, const SampleOptions& sample, uint64_t s
   std::map<uint64_t, uint64_t> moved;
   const auto at = [&](uint64_t i) -> uint64_t& { return moved.try_emplace(i, i).first->second; };
   const auto draw = [&](uint64_t i) {
-    if (sample.may_repeat) return request.store.NextRandom() % size;
+    if (sample.may_repeat) return random.Next() % size;
     if (count == size) return i;
-    return std::exchange(at(i + request.store.NextRandom() % (size - i)), at(i));
+    return std::exchange(at(i + random.Next() % (size - i)), at(i));
   };
   PairListing listing(sample.with_values, request.resp3);
   for (uint64_t i = 0; i < count; ++i) {
@@ -62,9 +63,7 @@ Reply ListSample(const Request& request, const SampleOptions& sample, uint64_t s
   return is_single ? listing.items() : listing.Finish();
 }
 
-}  // namespace
-
-Reply RandomMembers(const Request& request) {
+Reply RandomMembers(const Request& request, Random& random) {
   const bool is_sorted = request.name() == "zrandmember";
   if (!is_sorted && request.words.size() > 3) return kSyntaxError;
   SampleOptions sample;
@@ -74,7 +73,7 @@ Reply RandomMembers(const Request& request) {
   if (set.has_wrong_type()) return kWrongType;
   if (!is_sorted && request.words.size() == 3 && !sample.may_repeat && sample.count >= set.size())
     return ListWholeSet(set, ArrayHead(set.size()));
-  return ListSample(request, sample, set.size(), [&](uint64_t rank, PairListing& listing) {
+  return ListSample(request, random, sample, set.size(), [&](uint64_t rank, PairListing& listing) {
     // Redis lists a whole sorted set from its end.
     const std::string element = set.At(set.size() - 1 - rank);
     return is_sorted ? listing.AddElement(element)
@@ -83,7 +82,7 @@ Reply RandomMembers(const Request& request) {
 }
 
 // Fields have no ranks, so the sample is drawn from those that follow a random cursor.
-Reply RandomFields(const Request& request) {
+Reply RandomFields(const Request& request, Random& random) {
   FLOTILLA_LIMIT(size_t, kCandidateFields, 128, 1);
   FLOTILLA_LIMIT(size_t, kCandidateBytes, 256 << 10, 1);
   struct Candidate {
@@ -105,7 +104,7 @@ Reply RandomFields(const Request& request) {
     return fields.size() < sample.count ||
            (fields.size() < kCandidateFields && bytes < kCandidateBytes);
   };
-  for (const uint32_t cursor : {static_cast<uint32_t>(request.store.NextRandom()), 0U}) {
+  for (const uint32_t cursor : {static_cast<uint32_t>(random.Next()), 0U}) {
     if (!needs_more()) break;
     request.store.WalkFields(hash, cursor, [&](const Field& field) {
       fields.push_back({field.order, std::string(field.name), std::string(field.value)});
@@ -117,9 +116,36 @@ Reply RandomFields(const Request& request) {
   std::ranges::sort(fields, {}, &Candidate::order);
   // A part of the hash would give many more repeats than the whole.
   if (fields.size() < hash.fields) sample.may_repeat = false;
-  return ListSample(request, sample, fields.size(), [&](uint64_t rank, PairListing& listing) {
+  const auto add = [&](uint64_t rank, PairListing& listing) {
     return listing.Add(fields[rank].name, fields[rank].value);
-  });
+  };
+  return ListSample(request, random, sample, fields.size(), add);
+}
+
+Reply Draw(const Request& request, uint64_t seed) {
+  Random random(request.store.NextRandom() + seed);
+  return (request.name() == "hrandfield" ? RandomFields : RandomMembers)(request, random);
+}
+
+}  // namespace
+
+Reply DrawMembers(const Request& request) { return Draw(request, 0); }
+
+void SeedDraws(Call& call, uint64_t seed) {
+  for (Words& words : call.commands) {
+    if (words.size() < 2) continue;
+    const std::string_view name = words[0];
+    if (name != "srandmember" && name != "zrandmember" && name != "hrandfield") continue;
+    words.push_back(std::exchange(words[0], "SEEDED"));
+    words.push_back(std::to_string(seed));
+  }
+}
+
+Reply DrawMembersWithSeed(const Request& request) {
+  Words words(request.words.begin(), request.words.end() - 2);
+  words[0] = request.words[words.size()];
+  return Draw({words, request.store, request.resp3},
+              ParseNumber<uint64_t>(request.words.back()).value_or(0));
 }
 
 }  // namespace flotilla::kv::redis

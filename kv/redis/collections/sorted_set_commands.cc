@@ -220,7 +220,7 @@ constexpr Command kSortedSetCommands[] = {
     {"bzpopmin", -3, SortedSetBlockingPop, kWrites | kBlocks, Keys::kAllButLast},
     {"bzpopmax", -3, SortedSetBlockingPop, kWrites | kBlocks, Keys::kAllButLast},
     {"bzmpop", -5, SortedSetMultiPop, kWrites | kBlocks, Keys::kCountedAfterTimeout},
-    {"zrandmember", -2, RandomMembers, kWalks},
+    {"zrandmember", -2, DrawMembers, kWalks},
     {"zscan", -3, OnScannedCollection<ValueType::kSortedSet, SortedSetScan>, kWalks},
     {"zunion", -3, CombineSets, kWalks, Keys::kCounted},
     {"zinter", -3, CombineSets, kWalks, Keys::kCounted},

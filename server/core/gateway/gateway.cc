@@ -10,6 +10,7 @@
 #include "kv/command.h"
 #include "kv/expiry.h"
 #include "kv/read.h"
+#include "kv/redis/collections/random_members.h"
 #include "kv/typed_results.h"
 #include "node/api/errors.h"
 #include "server/core/codec/cross_slot_txn.h"
@@ -63,14 +64,16 @@ void Replace(ClientAnswer& answer, node::Error error,
 }
 
 // The node's wall clock refines the remaining time of a lease, and the TTL that a Redis command
-// reads.
+// reads. It also seeds the choice of random members.
 void StampRead(node::ReadRequest& request, const Clock& clock) {
   if (auto* const get = std::get_if<kv::GetLease>(&request.read.operation)) {
     get->unix_ms = kv::UnixMillis(clock.WallNow());
   }
   auto* const read = std::get_if<kv::redis::ReadCall>(&request.read.operation);
-  if (read != nullptr && read->call.unix_ms == 0)
-    read->call.unix_ms = kv::UnixMillis(clock.WallNow());
+  if (read == nullptr) return;
+  const WallTime now = clock.WallNow();
+  if (read->call.unix_ms == 0) read->call.unix_ms = kv::UnixMillis(now);
+  kv::redis::SeedDraws(read->call, now.time_since_epoch().count());
 }
 
 // Returns how much of its time a request for a lock has waited for other holders. An error and a

@@ -50,15 +50,6 @@ bool NeedsDatabase(const Lookup& found, const std::string& name) {
          std::ranges::count(KeyspaceCommands(), name, &NodeCommand::name) > 0;
 }
 
-// COPY refuses the option DB, because a shard cannot tell whether it names another database.
-void RemoveOwnDatabase(Words& copy, uint32_t database) {
-  const auto option =
-      std::adjacent_find(copy.begin() + 3, copy.end(), [&](const auto& name, const auto& value) {
-        return Is(name, "db") && value == std::to_string(database);
-      });
-  if (option != copy.end()) copy.erase(option, option + 2);
-}
-
 }  // namespace
 
 RedisConnection::RedisConnection(Service& service, std::string address, Task on_progress,
@@ -229,7 +220,8 @@ bool RedisConnection::Dispatch(Parsed& parsed) {
   Words& words = parsed.words;
   Lookup found = parsed.error.empty() ? LookUp(words) : Lookup{.error = parsed.error};
   if (auto refusal = RefuseInSubscribedMode(client_, found)) found = {.error = *std::move(refusal)};
-  if (found.on_keys != nullptr && words[0] == "copy") RemoveOwnDatabase(words, client_.database);
+  if (found.on_keys != nullptr && words[0] == "copy")
+    kv::redis::RemoveOwnDatabase(words, client_.database);
   if (found.error.empty() && (found.on_keys != nullptr || !NeedsNoLogin(words[0]))) {
     std::optional<Reply> refusal = RefuseUnauthenticated(client_);
     if (!refusal.has_value()) refusal = RefuseStatus(client_, words);
