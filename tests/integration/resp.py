@@ -1,6 +1,7 @@
 """A connection that shows Redis replies byte for byte."""
 
 import socket
+from typing import BinaryIO
 
 from chaos.clusters.addresses import free_ports
 from chaos.clusters.grpc_cluster import GrpcCluster
@@ -23,19 +24,23 @@ def add_redis_ports(cluster: GrpcCluster) -> list[int]:
     return ports
 
 
+def read_reply(source: BinaryIO) -> bytes:
+    line = source.readline()
+    if not line or line[0] not in b"$=*%~>" or int(line[1:]) < 0:
+        return line
+    if line[0] in b"$=":
+        return line + source.read(int(line[1:]) + 2)
+    items = int(line[1:]) * (2 if line.startswith(b"%") else 1)
+    return line + b"".join(read_reply(source) for _ in range(items))
+
+
 class Wire:
     def __init__(self, port: int) -> None:
         self.socket = socket.create_connection(("127.0.0.1", port), timeout=60)
         self.input = self.socket.makefile("rb")
 
     def read(self) -> bytes:
-        line = self.input.readline()
-        if not line or line[0] not in b"$=*%~" or int(line[1:]) < 0:
-            return line
-        if line[0] in b"$=":
-            return line + self.input.read(int(line[1:]) + 2)
-        items = int(line[1:]) * (2 if line.startswith(b"%") else 1)
-        return line + b"".join(self.read() for _ in range(items))
+        return read_reply(self.input)
 
     def __call__(self, *words: object) -> bytes:
         return self.pipeline([list(words)])[0]

@@ -1,17 +1,21 @@
 """Random commands go to Flotilla and to Debian's Redis, and must get the same bytes back."""
 
+import io
+import os
 import pathlib
 import random
+import re
 import socket
 import subprocess
 from collections.abc import Iterator
 
 import pytest
 
+import random_collections
 from chaos.clusters.addresses import free_ports
 from chaos.clusters.grpc_cluster import GrpcCluster
 from chaos.clusters.processes import wait_until
-from resp import Wire, add_redis_ports
+from resp import Wire, add_redis_ports, read_reply
 
 LARGEST = 2**63 - 1
 # Every deadline is long past, or too far away for a test to see it come.
@@ -105,6 +109,70 @@ def compare(wires: list[Wire], batch: list[list[object]]) -> None:
         assert got == wanted, (words, batch)
 
 
+def split(reply: bytes) -> list[bytes]:
+    """Returns the items of an aggregate."""
+    rest = io.BytesIO(reply.partition(b"\n")[2])
+    return list(iter(lambda: read_reply(rest), b""))
+
+
+def in_any_order(reply: bytes, width: int) -> object:
+    """Sorts the innermost aggregate, by groups of `width` strings."""
+    if reply[0] not in b"*~%":
+        return reply
+    head, items = reply.partition(b"\n")[0], split(reply)
+    if all(item.startswith(b"$") for item in items):
+        return head, sorted(items[at:at + width] for at in range(0, len(items), width))
+    return head, sorted((in_any_order(item, width) for item in items), key=repr)
+
+
+def defined_part(words: list[object], reply: bytes) -> object:
+    """Leaves out what depends on how Redis holds a collection in memory."""
+    name = str(words[0])
+    if name.startswith(("z", "bz")):
+        reply = reply.replace(b"$2\r\n-0\r", b"$1\r\n0\r").replace(b",-0\r", b",0\r")
+    if name in ("smembers", "sunion", "sinter", "sdiff", "spop", "srandmember", "sscan", "zscan",
+                "hgetall", "hrandfield"):
+        has_pairs = name in ("zscan", "hgetall") or "withvalues" in words
+        return in_any_order(reply, 2 if has_pairs else 1)
+    if name == "xinfo":
+        return re.sub(rb"(radix-tree-\w+\r\n):\d+", rb"\1", reply)
+    return reply
+
+
+def compare_in_mode(wires: list[Wire], mode: str, protocol: int, keys: list[object],
+                    batch: list[list[object]]) -> None:
+    # Redis 7.0 refuses most blocking commands in scripts.
+    batch = [words for words in batch if mode == "multi" or not random_collections.blocks(words)]
+    if mode == "plain":
+        replies = [wire.pipeline(batch) for wire in wires]
+    else:
+        sent: list[list[object]] = [["multi"], *batch, ["exec"]]
+        if mode == "script":
+            # The order of a map in Lua is undefined.
+            batch = [words for words in batch if (protocol, words[0]) != (3, "xinfo")]
+            sent = [["eval", RUN_ALL, len(keys), *keys, "pcall", protocol,
+                     *(word for words in batch for word in (len(words), *words))]]
+        ours, theirs = (wire.pipeline(sent) for wire in wires)
+        if ours == theirs:
+            return
+        assert ours[:-1] == theirs[:-1] and ours[-1][:1] == theirs[-1][:1] == b"*", (mode, batch)
+        replies = [split(ours[-1]), split(theirs[-1])]
+    for words, got, wanted in zip(batch, *replies, strict=True):
+        if got != wanted:
+            assert defined_part(words, got) == defined_part(words, wanted), (mode, words, batch)
+
+
+def compare_scenario(wires: list[Wire], draw: random.Random, kind: str, protocol: int) -> None:
+    keys = draw.choice([CHOICES["KEY"], draw.sample(SPREAD_KEYS, 3)])
+    scenario = random_collections.Scenario(draw, kind, keys, draw.choice([3, 8, 8, 40, 1000]))
+    compare(wires, [words for key in keys for words in scenario.fill(key)])
+    for mode in draw.choices(["plain", "multi", "script"], k=6):
+        declared = keys[:draw.choice([0, 1, 3, 3])]
+        batch = [scenario.command() for _ in range(draw.randint(1, 12))]
+        compare_in_mode(wires, mode, protocol, declared, batch)
+    compare_in_mode(wires, "plain", protocol, keys, scenario.reads_of_everything())
+
+
 def accepts(port: int) -> bool:
     with socket.socket() as probe:
         return probe.connect_ex(("127.0.0.1", port)) == 0
@@ -119,7 +187,8 @@ def _ports(program: pathlib.Path, tmp_path_factory: pytest.TempPathFactory) -> I
     theirs, = free_ports(1)
     # redis-tools has the server under another name, and starts no service.
     with subprocess.Popen(["redis-server", "--bind", "127.0.0.1", "--port", str(theirs)],
-                          executable="redis-check-rdb", cwd=folder) as redis:
+                          executable="redis-check-rdb", cwd=folder,
+                          env=os.environ | {"LC_ALL": "C"}) as redis:
         try:
             wait_until(lambda: accepts(theirs), "Redis listens")
             yield [ours, theirs]
@@ -159,11 +228,67 @@ def test_large_hashes_in_scripts_and_transactions_equal_those_of_redis(ports: li
         compare(wires, atomic_commands(draw, forms) + state)
 
 
+@pytest.mark.parametrize("protocol", [2, 3])
+@pytest.mark.parametrize("kind", random_collections.FORMS)
+def test_collections_equal_those_of_redis(ports: list[int], kind: str, protocol: int) -> None:
+    wires, draw = emptied(ports, protocol), random.Random(f"{kind}{protocol}")
+    for _ in random_collections.FORMS[kind].split(";"):
+        compare_scenario(wires, draw, kind, protocol)
+
+
+@pytest.mark.parametrize("protocol", [2, 3])
+def test_small_collections_have_the_order_of_redis(ports: list[int], protocol: int) -> None:
+    batch: list[list[object]] = [["sadd", "a", *range(400, -100, -1)], ["sadd", "b", 7, -500, 10]]
+    batch += [["xadd", "x", ms, "f", "v"] for ms in range(1, 551)]
+    batch += [list(line.split()) for line in """smembers a; sscan a 0 count 1; sunion a b;
+        sinter a b; sdiff a b; srandmember b 3; spop b 3; zadd z 2 a -0 c 1.5 b; zscan z 0 count 1;
+        hset h b 1 a 2 c 3; hrandfield h 3 withvalues; xtrim x maxlen ~ 451; xtrim x minid ~ 150;
+        xtrim x maxlen ~ 0 limit 199; xadd x maxlen ~ 120 600 f v; xlen x; xtrim x maxlen ~ 0;
+        sadd s m; srandmember s; srandmember s -3; spop s; spop s; srandmember s; zrem z a b;
+        zrandmember z; zrandmember z -2 withscores; hdel h a b; hrandfield h; hrandfield s;
+        hrandfield h -2 withvalues; xinfo stream; xinfo nothing x; xread noack streams x 0
+        """.split(";")]
+    compare(emptied(ports, protocol), batch)
+
+
+@pytest.mark.parametrize("size", [5, 1500])
+def test_random_members_are_distinct_and_vary(ports: list[int], size: int) -> None:
+    ours, = emptied(ports[:1])
+    pairs = [word for number in range(size) for word in (number, number)]
+    ours.pipeline([["sadd", "s", *range(size)], ["zadd", "z", *pairs], ["hset", "h", *pairs]])
+    members = set(split(ours("smembers", "s")))
+    for name, key in ("srandmember", "s"), ("zrandmember", "z"), ("hrandfield", "h"):
+        assert len(members & {ours(name, key) for _ in range(200)}) >= min(size, 150)
+        assert len(members - set(split(ours(name, key, size - 1)))) == 1
+        repeated = split(ours(name, key, -2 * size))
+        assert len(repeated) == 2 * size and set(repeated) <= members
+        assert ours(name, key, -LARGEST).startswith(b"-ERR the reply exceeds")
+    popped = split(ours("spop", "s", 2)) + split(ours("eval", "return redis.call('spop','s',2)", 0))
+    assert sorted(popped + split(ours("smembers", "s"))) == sorted(members)
+
+
+def test_a_command_that_is_too_large_changes_nothing(ports: list[int]) -> None:
+    ours, = emptied(ports[:1])
+    large = [bytes([number]) * 1_000_000 for number in range(11)]
+    for member in large:
+        ours("sadd", "{t}s", member)
+    assert ours("zunionstore", "{t}z", 1, "{t}s") == b":11\r\n"
+    for line in "spop {t}s 10", "spop {t}s 11", "zpopmin {t}z 9", "zmpop 1 {t}z max count 11":
+        assert ours(*line.split()).startswith(b"-ERR the elements exceed"), line
+    for line in "smembers {t}s", "zrange {t}z 0 -1", "sort_ro {t}s alpha":
+        assert ours(*line.split()).startswith(b"-ERR the reply exceeds"), line
+    assert b"32 MiB" in ours("sunionstore", "{t}z", *["{t}s"] * 4)
+    assert b"max-value-size" in ours("xadd", "x", "*", *large[:2])
+    assert ours.pipeline([["scard", "{t}s"], ["zcard", "{t}z"], ["exists", "x"]]) == [
+        b":11\r\n", b":11\r\n", b":0\r\n"]
+
+
 def test_arguments_of_server_commands_are_checked_as_in_redis(ports: list[int]) -> None:
     ours, theirs = map(Wire, ports)
     for line in """client no-evict x; client no-evict ON; client no-evict; client list x;
             client list type x; client list type pubsub; client list id x; client list id 999999;
             client list id; function flush x; function flush ASYNC; function flush sync x;
+            config set zset-max-listpack-entries 128 list-compress-depth 0;
             config set a b c; config resetstat x; config get; info nothing; flushall x; dbsize x;
             select x; wait x 0; wait 0 x; wait 0 -1; hello x; hello 2 x; hello 2 setname;
             hello 2 auth a; hello 4 auth a b; auth a b c; ping a b; time x; reset x""".split(";"):
