@@ -115,6 +115,7 @@ flotilla_library(kv
     redis/key_copies.h
     redis/key_indexes.h
     redis/lifetimes.h
+    redis/size_errors.h
     redis/read_ahead.h
     redis/reply.h
     redis/rewritten_bytes.h

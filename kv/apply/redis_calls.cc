@@ -9,6 +9,7 @@
 #include "kv/cluster_version.h"
 #include "kv/redis/commands.h"
 #include "kv/redis/key_copies.h"
+#include "kv/redis/size_errors.h"
 #include "kv/rows/key_rows.h"
 #include "kv/rows/rows.h"
 
@@ -201,6 +202,14 @@ absl::StatusOr<std::vector<std::string>> ReadStore(uint32_t keyspace,
   return results;
 }
 
+bool IsTooLargeToCommit(const redis::Call& call, const std::vector<redis::Reply>& replies) {
+  if (replies.size() < call.commands.size()) return true;
+  for (size_t i = 0; i < replies.size(); ++i) {
+    if (redis::DiscardsTransaction(call.commands[i], replies[i])) return call.Writes();
+  }
+  return false;
+}
+
 absl::StatusOr<CommandResult> RunCall(const redis::Call& call, const CommandScope& scope,
                                       bool are_effects) {
   // A call that handles too much is undone.
@@ -211,7 +220,7 @@ absl::StatusOr<CommandResult> RunCall(const redis::Call& call, const CommandScop
   if (store.IsExhausted()) return CommandResult{.code = ResultCode::kTooLarge};
   CommandResult result{.conditions_held = replies.has_value()};
   if (!replies.has_value()) return result;
-  if (call.is_transaction && replies->size() < call.commands.size())
+  if (call.is_transaction && IsTooLargeToCommit(call, *replies))
     return CommandResult{.code = ResultCode::kTooLarge};
   if (are_effects) {
     if (std::ranges::any_of(*replies, redis::IsError))

@@ -6,6 +6,7 @@
 #include "kv/redis/arguments.h"
 #include "kv/redis/commands.h"
 #include "kv/redis/lifetimes.h"
+#include "kv/redis/size_errors.h"
 #include "kv/redis/tree_pages.h"
 
 namespace flotilla::kv::redis {
@@ -88,8 +89,7 @@ Reply CopyKey(const Request& request) {
   const bool replaces = words.size() > 3;
   if (!item.has_value() || (!replaces && request.store.Find(words[2]).has_value())) return Count(0);
   if (item->collection.has_value()) {
-    if (item->collection->bytes > kCopiedBytesMax)
-      return Error("ERR COPY takes a collection of at most 32 MiB");
+    if (item->collection->bytes > kCopiedBytesMax) return kCopyTooLarge;
     item->collection = IsTreeType(item->type()) ? CopyOfTree(*item, request.store)
                                                 : CopyOfHash(*item->collection, request.store);
   }

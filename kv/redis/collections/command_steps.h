@@ -15,6 +15,7 @@
 #include "kv/redis/collections/collection.h"
 #include "kv/redis/collections/ranks.h"
 #include "kv/redis/commands.h"
+#include "kv/redis/size_errors.h"
 
 namespace flotilla::kv::redis {
 
@@ -63,8 +64,7 @@ inline void WalkRanks(const Tree& tree, Ranks ranks, Direction direction, Tree::
 // Bounds the time and memory of a command whose reply does not, such as a union or a sort.
 class WorkLimit {
  public:
-  static constexpr const char* kError =
-      "-ERR the command would process more than 32 MiB of elements\r\n";
+  static constexpr const char* kError = kTooManyElements;
 
   // Counts one element. Returns whether the command may go on.
   bool Admit(size_t bytes) {

@@ -1,0 +1,27 @@
+// Errors for sizes that Redis itself accepts.
+#ifndef FLOTILLA_KV_REDIS_SIZE_ERRORS_H_
+#define FLOTILLA_KV_REDIS_SIZE_ERRORS_H_
+
+#include <string_view>
+
+#include "kv/redis/commands.h"
+#include "kv/redis/reply.h"
+
+namespace flotilla::kv::redis {
+
+inline constexpr const char* kTooManyElements =
+    "-ERR the command would process more than 32 MiB of elements\r\n";
+inline constexpr const char* kCopyTooLarge = "-ERR COPY takes a collection of at most 32 MiB\r\n";
+
+// A transaction goes on after most errors. After one of these, LRANGE and LTRIM, or COPY and DEL,
+// would lose the elements. Older commands are exempt, because their log entries must replay as
+// before.
+inline bool DiscardsTransaction(const Words& words, std::string_view reply) {
+  return (reply == kReplyTooLarge || reply == kPopTooLarge || reply == kCopyTooLarge ||
+          reply == kTooManyElements) &&
+         FindCommand(words[0])->Has(kSinceVersion4);
+}
+
+}  // namespace flotilla::kv::redis
+
+#endif  // FLOTILLA_KV_REDIS_SIZE_ERRORS_H_
