@@ -17,6 +17,9 @@ namespace flotilla::kv::redis {
 // A command's name in lower case, and its arguments.
 using Words = std::vector<std::string>;
 
+// Returns the key whose slot runs the command. Precondition: it has an argument.
+const std::string& RoutingKeyOf(const Words& words);
+
 struct WatchedKey {
   std::string key;
   uint64_t version = 0;  // 0: it was absent
@@ -40,6 +43,8 @@ struct Call {
   static constexpr Role kRole = Role::kData;
   static constexpr Handling kHandling{};
   static constexpr Tag kTags[] = {{.number = 19, .since = 2}};
+  static constexpr uint32_t kNewestVersion = 4;
+  uint32_t VersionNeeded() const;
   static void Fields(auto& self, auto& codec) {
     codec(self.is_transaction, self.resp3, self.unix_ms, self.watched, self.commands);
   }
@@ -52,7 +57,7 @@ struct Call {
   bool GrowsInTxn() const;
   void ValidateInTxn(Validator& check) const;
 
-  // Finds the first key without looking up any command. Returns null for a malformed call.
+  // The key that routes the call. Returns null for a malformed call.
   const std::string* FirstKey() const;
 };
 
@@ -62,6 +67,8 @@ struct ReadCall {
 
   static constexpr std::string_view kName = "redis_read";
   static constexpr Tag kTags[] = {{.number = 4, .since = 2}};
+  static constexpr uint32_t kNewestVersion = 4;
+  uint32_t VersionNeeded() const { return call.VersionNeeded(); }
   static void Fields(auto& self, auto& codec) { codec(self.call); }
   void ListKeys(KeyVisitor use) const { call.ListKeys(use); }
   size_t ByteSize() const;

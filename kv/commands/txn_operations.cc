@@ -95,7 +95,8 @@ TxnBody TxnBody::PartIn(const sharding::SlotRange& slots) const {
   }
   part.call = {.is_transaction = call.is_transaction, .resp3 = call.resp3, .unix_ms = call.unix_ms};
   for (const redis::Words& words : call.commands) {
-    if (slots.Contains(sharding::SlotOf(words[1]))) part.call.commands.push_back(words);
+    if (slots.Contains(sharding::SlotOf(redis::RoutingKeyOf(words))))
+      part.call.commands.push_back(words);
   }
   for (const std::string& key : reserved_keys) {
     if (slots.Contains(sharding::SlotOf(key))) part.reserved_keys.push_back(key);
@@ -107,7 +108,7 @@ TxnBody TxnBody::PartIn(const sharding::SlotRange& slots) const {
     uint32_t& kept = part.shares->emplace_back();
     for (const size_t end = next + share; next < end; ++next) {
       const std::string_view key =
-          operations.empty() ? call.commands[next][1] : KeyOf(operations[next]);
+          operations.empty() ? redis::RoutingKeyOf(call.commands[next]) : KeyOf(operations[next]);
       if (slots.Contains(sharding::SlotOf(key))) ++kept;
     }
   }

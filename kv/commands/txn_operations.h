@@ -70,6 +70,7 @@ struct TxnBody {
   void ListKeys(KeyVisitor use) const;
   bool Grows() const;
   void Validate(Validator& check) const;
+  uint32_t VersionNeeded() const { return shares.has_value() ? 4 : call.VersionNeeded(); }
 
   // The slots of its keys and ranges, as ascending and disjoint slot ranges. A range has all slots,
   // unless its keys share a hash tag.
@@ -95,7 +96,7 @@ struct BeginTxn {
       .queue = LeaderQueue::kTransactions, .may_be_applied_late = true, .names_user = true};
   static constexpr Tag kTags[] = {{.number = 36, .since = 3}};
   static constexpr uint32_t kNewestVersion = 4;
-  uint32_t VersionNeeded() const { return body.shares.has_value() ? 4 : 3; }
+  uint32_t VersionNeeded() const { return body.VersionNeeded(); }
   static void Fields(auto& self, auto& codec) { codec(self.body); }
   sharding::Slot AddressedSlot() const { return body.Home(); }
   void ListKeys(KeyVisitor use) const { body.ListKeys(use); }
@@ -123,7 +124,7 @@ struct PrepareTxn {
                                       .may_be_applied_late = true};
   static constexpr Tag kTags[] = {{.number = 37, .since = 3}};
   static constexpr uint32_t kNewestVersion = 4;
-  uint32_t VersionNeeded() const { return body.shares.has_value() ? 4 : 3; }
+  uint32_t VersionNeeded() const { return body.VersionNeeded(); }
   static void Fields(auto& self, auto& codec) {
     codec(self.id, self.slots, self.body, self.wait_ms);
   }
