@@ -29,7 +29,7 @@ MUTANTS: list[Mutant] = [
            BATCH, "Finish({reply.error, std::move(result.jobs)})", "Finish({})",
            ("repeated", "G1a")),
     mutant("script_never_reserves", "Plain writes to a busy key starve its scripts.",
-           "server/core/scripts/job_runner.cc", "= kBatchesToReserve;", "= 0 * kBatchesToReserve;",
+           "server/core/scripts/job_runner.cc", "to_reserve > 0;", "to_reserve < 0;",
            ("liveness",)),
     mutant("uncopied_field_counts_as_absent", "A script misses the fields of a large hash.",
            "kv/redis/key_copies.cc", "if (!is_known && status_.ok())",

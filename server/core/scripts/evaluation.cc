@@ -13,6 +13,7 @@
 #include "kv/redis/arguments.h"
 #include "kv/redis/commands.h"
 #include "kv/redis/key_copies.h"
+#include "kv/redis/size_errors.h"
 #include "node/api/errors.h"
 #include "server/core/scripts/effects.h"
 #include "server/core/scripts/field_guesser.h"
@@ -102,7 +103,7 @@ class Evaluation::Run final : private kv::redis::CopySource {
       (entry.was_read ? result_.commit.conditions : result_.unread)
           .push_back({.kind = kv::Condition::Kind::kVersion, .key = key, .version = entry.version});
     }
-    result_.used =
+    result_.used.reads =
         copies_.Used([this](const std::string& key) { return !undeclared_.contains(key); });
   }
 
@@ -135,6 +136,9 @@ class Evaluation::Run final : private kv::redis::CopySource {
       instructions_ += outcome.instructions;
       reply_bytes_ += outcome.reply.size();
       if (std::optional<node::Error> failure = Failure()) return {*std::move(failure)};
+      const bool is_queued_command = job.steps.size() > 1 && step.kind == Step::Kind::kCommand;
+      outcome.is_aborted |=
+          is_queued_command && kv::redis::DiscardsTransaction(step.words, outcome.reply);
       if (outcome.is_aborted) return {Discarded(MessageOf(outcome.reply))};
       if (job.steps.size() > 1 && instructions_ > lua::ScriptLimits().instructions) {
         return {
@@ -180,6 +184,7 @@ class Evaluation::Run final : private kv::redis::CopySource {
     if (command->Has(kv::redis::kWrites) && step.kind == Step::Kind::kReadOnlyScript)
       return kReadOnly;
     if (command->LacksValue(words)) return kv::redis::WrongArity(command->name);
+    if (command->name == "copy") kv::redis::RemoveOwnDatabase(words, job_->database);
     const kv::redis::KeyIndexes keys = command->KeysIn(words);
     kv::Validator check(*job_->limits);
     for (size_t i = 1; i < words.size(); ++i) {
@@ -200,7 +205,8 @@ class Evaluation::Run final : private kv::redis::CopySource {
     std::vector<KeyToCopy> missing;
     command.ListKeys(words, [&](const kv::KeyUse& use) {
       if (std::ranges::binary_search(job_->keys, use.key) || HasTooManyKeys()) return;
-      undeclared_.insert(use.key);
+      if (undeclared_.insert(use.key).second && field_guesser_.IsFromReply(use.key))
+        result_.used.derived.insert(use.key);
       if (!copies_.entries().contains(use.key)) missing.push_back({use.key});
     });
     if (HasTooManyKeys()) return false;

@@ -16,6 +16,7 @@
 #include "kv/redis/store.h"
 #include "server/core/codec/shared_limits.h"
 #include "server/core/lua/interpreter.h"
+#include "server/core/scripts/expected_reads.h"
 #include "server/core/scripts/fiber.h"
 #include "server/core/scripts/job.h"
 #include "server/core/scripts/pause_permits.h"
@@ -75,9 +76,9 @@ struct EvaluationResult {
   std::vector<JobResult> jobs;  // those of the first jobs; the others did not fit
   // The commands that had an effect, and the versions of the keys that were read.
   kv::TxnBody commit;
-  std::vector<kv::Condition> unread;       // the versions of the other keys of the input
-  std::vector<kv::redis::KeyToCopy> used;  // for ExpectedReads
-  size_t bytes = 0;                        // of the replies and the commands
+  std::vector<kv::Condition> unread;  // the versions of the other keys of the input
+  UsedKeys used;
+  size_t bytes = 0;  // of the replies and the commands
   bool has_read_ttl = false;
   bool has_further_keys = false;  // than those of the input; it is set before they are asked for
   // What the commit leaves in each key of the input, for KeyGuesser::Remember. Empty if a job was

@@ -10,39 +10,46 @@ namespace flotilla::server::scripts {
 
 using kv::redis::KeyToCopy;
 
-void ExpectedReads::OnConflict(std::vector<KeyToCopy> used) {
+ExpectedReads::Key& ExpectedReads::Use(const std::string& name, const UsedKeys& used) {
+  Key& key = keys_[name];
+  key.read = {name};
+  key.last_batch = batch_;
+  key.is_derived = used.derived.contains(name);
+  ++key.uses;
+  return key;
+}
+
+void ExpectedReads::OnConflict(UsedKeys used) {
   for (auto& [name, key] : keys_) key.read = {name};
-  for (KeyToCopy& one : used) {
-    Key& key = keys_[one.key];
-    key.last_batch = batch_;
+  for (KeyToCopy& one : used.reads) {
+    Key& key = Use(one.key, used);
+    key.is_for_retry = !key.is_derived || key.uses >= 3;
     key.read = std::move(one);
   }
   EndBatch();
 }
 
-void ExpectedReads::OnSuccess(std::vector<KeyToCopy> used) {
-  FLOTILLA_LIMIT(size_t, kExpectedKeys, 512, 1);
+void ExpectedReads::OnSuccess(UsedKeys used) {
+  FLOTILLA_LIMIT(size_t, kExpectedKeys, 256, 1);
   FLOTILLA_LIMIT(size_t, kExpectedFields, 32, 1);
-  std::erase_if(keys_, [](const auto& key) { return key.second.successes == 0; });
-  for (auto& [name, key] : keys_) key.read = {name};
-  if (used.size() > kExpectedKeys) used.clear();
-  for (KeyToCopy& one : used) {
-    Key& key = keys_[one.key];
-    key.last_batch = batch_;
-    ++key.successes;
-    key.read = {one.key};
+  if (used.reads.size() > kExpectedKeys) return Clear();
+  for (auto& [name, key] : keys_) {
+    key.read = {name};
+    key.is_for_retry = false;
+  }
+  for (KeyToCopy& one : used.reads) {
+    Key& key = Use(one.key, used);
     if (one.fields.size() > kExpectedFields) one.fields.clear();
     for (const std::string& field : one.fields) {
       if (std::ranges::count(key.last_fields, field) > 0) key.read.fields.push_back(field);
     }
     key.last_fields = std::move(one.fields);
   }
-  last_success_ = batch_;
   EndBatch();
 }
 
 void ExpectedReads::EndBatch() {
-  FLOTILLA_LIMIT(uint64_t, kRecentBatches, 6, 3);
+  FLOTILLA_LIMIT(uint64_t, kRecentBatches, 12, 3);
   ++batch_;
   std::erase_if(
       keys_, [this](const auto& key) { return key.second.last_batch + kRecentBatches < batch_; });
@@ -51,7 +58,9 @@ void ExpectedReads::EndBatch() {
 std::vector<KeyToCopy> ExpectedReads::List() const {
   std::vector<KeyToCopy> reads;
   for (const auto& [name, key] : keys_) {
-    if (key.successes >= 2 || key.last_batch > last_success_) reads.push_back(key.read);
+    // The more batches have used a key, the more may pass without it.
+    const bool is_frequent = key.uses > batch_ - key.last_batch + (key.is_derived ? 4 : 0);
+    if (key.is_for_retry || is_frequent) reads.push_back(key.read);
   }
   return reads;
 }

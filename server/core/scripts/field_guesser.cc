@@ -5,6 +5,7 @@
 #include <optional>
 
 #include "absl/strings/str_split.h"
+#include "absl/strings/strip.h"
 #include "base/decimal.h"
 #include "base/limit.h"
 
@@ -52,11 +53,29 @@ std::vector<std::string> NumbersAfter(std::string_view name, size_t count) {
 
 }  // namespace
 
+void FieldGuesser::OnScript(std::span<const std::string> arguments) {
+  arguments_ = arguments;
+  recent_replies_.clear();
+}
+
 // The short replies in the body of a loop must not replace the one that it goes through.
 void FieldGuesser::OnReply(const kv::redis::Reply& reply) {
   FLOTILLA_LIMIT(size_t, kKeptReplyBytes, 256 << 10, 16);
   const bool has_ten_items = reply.starts_with('*') && reply[1] != '-' && reply[2] != '\r';
   if (has_ten_items) last_array_.assign(reply, 0, kKeptReplyBytes);
+  FLOTILLA_LIMIT(size_t, kRecentReplyBytes, 1024, 16);
+  if (recent_replies_.size() > 2 * kRecentReplyBytes) recent_replies_.erase(0, kRecentReplyBytes);
+  // These two are far more often flags than parts of a name.
+  if (reply != ":0\r\n" && reply != ":1\r\n") recent_replies_.append(reply, 0, kRecentReplyBytes);
+}
+
+bool FieldGuesser::IsFromReply(std::string_view name) const {
+  for (absl::string_view line : absl::StrSplit(recent_replies_, "\r\n")) {
+    absl::ConsumePrefix(&line, ":");
+    if (!line.empty() && name.find(line.data(), 0, line.size()) != std::string_view::npos)
+      return true;
+  }
+  return false;
 }
 
 std::vector<std::string> FieldGuesser::Guess(std::string_view name, size_t count) const {

@@ -16,17 +16,20 @@ namespace flotilla::server::scripts {
 class FieldGuesser {
  public:
   // The words stay valid while the script or the command runs.
-  void OnScript(std::span<const std::string> arguments) { arguments_ = arguments; }
+  void OnScript(std::span<const std::string> arguments);
   void OnCommand(std::span<const std::string> words) { command_ = words; }
   void OnReply(const kv::redis::Reply& reply);
 
   // Returns up to `count` names, or more if the running command has them.
   std::vector<std::string> Guess(std::string_view name, size_t count) const;
+  // Whether the name contains a recent reply of this script, or an item of one.
+  bool IsFromReply(std::string_view name) const;
 
  private:
   std::span<const std::string> arguments_;
   std::span<const std::string> command_;
   std::string last_array_;
+  std::string recent_replies_;
 };
 
 }  // namespace flotilla::server::scripts

@@ -20,7 +20,9 @@ constexpr size_t kCopiedBytesLimit = 32 << 20;
 constexpr size_t kLittleMemory = 4 << 10;
 // How long a running script may keep a key reserved that its user may not write.
 constexpr Duration kReaderReservationLimit = 250ms;
-FLOTILLA_LIMIT(Duration, kDeadlockWait, 40ms, 10ms);
+FLOTILLA_LIMIT(Duration, kDeadlockWait, 100ms, 50ms);
+// The wait doubles with each conflict.
+constexpr int kDoublings = 4;
 
 node::Error Killed() {
   return node::InvalidRequest(
@@ -215,6 +217,7 @@ node::Error JobBatch::TakeMemory(size_t bytes) {
 void JobBatch::Evaluate() {
   if (reservation_.has_value() && !MayHoldReservation())
     reader_timer_ = ReleaseAfter(kReaderReservationLimit);
+  has_given_way_ = false;
   evaluation_.emplace(context_.evaluations, jobs_, input_);
   Continue();
 }
@@ -312,6 +315,9 @@ void JobBatch::CommitEffects() {
   const size_t most = kv::MaxTxnOperations(*context_.evaluations.limits);
   // No commit can check the keys of a job that has failed for their number.
   if (conditions.size() > most && !result.jobs[0].error.ok()) return Succeed();
+  // The commit would probably fail, and meanwhile its locks would make the next batch give way too.
+  if (has_given_way_ && result.has_further_keys && oldest_.conflicts <= kDoublings)
+    return OnConflict();
   if (conditions.size() + result.unread.size() > most) Release();
   // The commit ends the reservation in the shards of its keys.
   if (reservation_.has_value())
@@ -363,12 +369,14 @@ bool JobBatch::MayHoldReservation() const {
 void JobBatch::WatchForDeadlock() {
   if (!reservation_.has_value()) return;
   const Duration wait = std::max(kDeadlockWait, 4 * read_time_);
-  deadlock_timer_ = ReleaseAfter(wait * (1 << std::clamp(oldest_.conflicts - 1, 0, 5)));
+  deadlock_timer_ = ReleaseAfter(wait * (1 << std::clamp(oldest_.conflicts - 1, 0, kDoublings)));
 }
 
 TimerId JobBatch::ReleaseAfter(Duration wait) {
-  return gateway_.executor().PostAt(gateway_.clock().Now() + wait,
-                                    lifetime_.Guard([this] { Release(); }));
+  return gateway_.executor().PostAt(gateway_.clock().Now() + wait, lifetime_.Guard([this] {
+    has_given_way_ = true;
+    Release();
+  }));
 }
 
 void JobBatch::Cancel(TimerId& timer) {
@@ -390,7 +398,7 @@ void JobBatch::Succeed() {
 
 void JobBatch::OnConflict() {
   expected_.OnConflict(std::move(evaluation_->result().used));
-  Finish({.had_conflict = true});
+  Finish({.had_conflict = true, .had_further_keys = evaluation_->result().has_further_keys});
 }
 
 void JobBatch::Finish(BatchResult result) {

@@ -46,6 +46,7 @@ struct BatchResult {
   // Those of the first jobs. The other jobs had no effect.
   std::vector<JobResult> results{};
   bool had_conflict = false;
+  bool had_further_keys = false;  // in that conflict, besides those that it read at its start
 };
 
 // Whether the request had no effect, and might have passed with other commands or another login.
@@ -131,6 +132,7 @@ class JobBatch {
   bool checks_first_ = true;  // the input is checked before the evaluation
   bool is_charged_ = false;   // each job has counted towards its user's rate limit
   bool is_answering_ = false;
+  bool has_given_way_ = false;  // a timer has ended the reservation
   size_t copied_bytes_ = 0;
   std::unique_ptr<Reading> reading_;
   std::unique_ptr<KeySearch> search_;

@@ -16,6 +16,8 @@ namespace {
 FLOTILLA_LIMIT(size_t, kKeysPerBatch, 1024, 1);
 // A key that had a conflict is likely to stay busy.
 FLOTILLA_LIMIT(int, kBatchesToReserve, 16, 1);
+// Without a reservation, such a batch may lock a key that the holder of the reservation needs next.
+FLOTILLA_LIMIT(int, kBatchesToReserveForFurtherKeys, 256, 1);
 
 template <typename T>
 void SortUnique(std::vector<T>& items) {
@@ -75,10 +77,12 @@ void JobRunner::Run(std::unique_ptr<Job> job) {
   const auto [place, is_new] =
       queues_.try_emplace({std::move(slots), job->database, job->auth->user()});
   place->second.waiting.push_back(std::move(job));
-  if (!is_new) return;
+  Executor& executor = context_.shards.gateway().executor();
+  const TimerId idle_timer = std::exchange(place->second.idle_timer, 0);
+  if (idle_timer != 0) executor.Cancel(idle_timer);
+  if (!is_new && idle_timer == 0) return;
   // The jobs that arrive in this turn join the batch.
-  context_.shards.gateway().executor().Post(
-      lifetime_.Guard([this, queue = place] { StartBatch(queue); }));
+  executor.Post(lifetime_.Guard([this, queue = place] { StartBatch(queue); }));
 }
 
 // Answering a job may add its connection's next one to any queue, here and in OnBatchDone.
@@ -99,10 +103,7 @@ void JobRunner::StartBatch(Queues::iterator place) {
       queue.running.push_back(std::move(job));
     }
   }
-  if (queue.running.empty()) {
-    queues_.erase(place);
-    return;
-  }
+  if (queue.running.empty()) return OnIdle(place);
   const bool reserves = queue.batches_to_reserve > 0;
   if (reserves) --queue.batches_to_reserve;
   queue.batch.emplace(context_, queue.running, queue.expected, reserves,
@@ -110,12 +111,26 @@ void JobRunner::StartBatch(Queues::iterator place) {
   queue.batch->Start();
 }
 
+// A worker soon sends its next script, which would need several conflicts to find its busy keys
+// again.
+void JobRunner::OnIdle(Queues::iterator place) {
+  FLOTILLA_LIMIT(Duration, kIdleQueueTime, 500ms, 10ms);
+  Queue& queue = place->second;
+  const auto erase = [this, place] { queues_.erase(place); };
+  if (!queue.had_conflict || queue.expected.empty()) return erase();
+  Gateway& gateway = context_.shards.gateway();
+  queue.idle_timer =
+      gateway.executor().PostAt(gateway.clock().Now() + kIdleQueueTime, lifetime_.Guard(erase));
+}
+
 void JobRunner::OnBatchDone(Queues::iterator place, BatchResult batch) {
   Queue& queue = place->second;
   queue.batch.reset();
   Jobs jobs = std::exchange(queue.running, {});
   if (batch.had_conflict) {
-    queue.batches_to_reserve = kBatchesToReserve;
+    queue.batches_to_reserve =
+        batch.had_further_keys ? kBatchesToReserveForFurtherKeys : kBatchesToReserve;
+    queue.had_conflict = true;
     ++jobs.front()->conflicts;
   }
   if (jobs.size() > 1 && DependsOnCommands(batch.error)) {

@@ -54,17 +54,20 @@ class JobRunner {
     ExpectedReads expected;
     std::optional<JobBatch> batch;
     int batches_to_reserve = 0;
+    bool had_conflict = false;
+    TimerId idle_timer = 0;  // 0: a batch runs, or is about to start
   };
   using Queues = std::map<std::tuple<std::vector<sharding::Slot>, uint32_t, std::string>, Queue>;
 
   void StartBatch(Queues::iterator place);
+  void OnIdle(Queues::iterator place);
   void OnBatchDone(Queues::iterator place, BatchResult batch);
 
   const SharedLimits limits_;
   Random random_;
   std::array<KeyGuesser, kv::kDatabaseCount> guessers_;
   EvaluationContext evaluations_;
-  Queues queues_;               // each has a running batch, or is about to start one
+  Queues queues_;
   ScriptThread script_thread_;  // it ends before the batches are destroyed
   const BatchContext context_;
   Lifetime lifetime_;

@@ -418,7 +418,7 @@ TEST_F(RedisReservationTest, AScriptGivesUpItsReservationWhileItWaitsForAnotherK
   node_.on_read = [this, reads = 0](const node::ReadRequest&, node::ReadDone done) mutable {
     // The second run finds another name in the declared key, and that key never arrives.
     if (++reads > 3) return;
-    const kv::Row row{.value = kv::redis::EncodeCopy({.value = Count(reads), .version = 1})};
+    const kv::Row row{.value = kv::redis::EncodeCopy({.value = {char(reads)}, .version = 1})};
     Answer(node::ReadReply{.result = {.rows = {row}}}, std::move(done), Duration(0));
   };
   const Connection connection = Connect();
