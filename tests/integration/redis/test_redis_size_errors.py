@@ -13,8 +13,8 @@ def test_a_size_error_discards_the_transaction(wires: list[Wire]) -> None:
         [["lrange", "{t}list", 0, -1], ["ltrim", "{t}list", 11, -1]],
         [["lpop", "{t}list", 6], ["lpop", "{t}list", 5]],
         [["sunionstore", "{t}union", *["{t}set"] * 33], ["del", "{t}set"]]]
-    # In one slot, and across shards.
-    endings: list[list[object]] = [["ping"], ["mset", "a", 1, "b", 1]]
+    # In one slot, across shards, and on copies.
+    endings: list[list[object]] = [["ping"], ["mset", "a", 1, "b", 1], ["eval", "return 1", 0]]
     for commands in transactions:
         for ending in endings:
             assert wire.transaction(*commands, ending)[:1] == b"-"
