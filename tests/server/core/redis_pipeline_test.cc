@@ -18,7 +18,7 @@ class RedisPipelineTest : public RedisFixture {
     Ask(connection, "set opens-the-session 1\n");
     commit_time_ = std::chrono::milliseconds(100);
     const MonoTime began = clock_.Now();
-    EXPECT_THAT(Ask(connection, pipeline), testing::Not(testing::HasSubstr("-")));
+    EXPECT_THAT(Ask(connection, pipeline), testing::Not(testing::ContainsRegex("-[A-Z]")));
     return (clock_.Now() - began) / commit_time_;
   }
 };
