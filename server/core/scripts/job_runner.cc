@@ -43,6 +43,20 @@ std::vector<std::string> KeysOfJob(const Job& job, const kv::Limits& limits) {
   return keys;
 }
 
+// Workers move jobs from one list to lists of their own, and would all conflict in separate queues.
+// Naming the slot twice keeps them apart from its scripts, which need no other shard.
+std::vector<sharding::Slot> SlotsOfQueue(const Job& job) {
+  if (job.steps.size() == 1 && job.steps[0].kind == Step::Kind::kCommand) {
+    const kv::redis::Words& words = job.steps[0].words;
+    if (words[0].ends_with("lmove") || words[0].ends_with("rpoplpush"))
+      return {sharding::SlotOf(words[1]), sharding::SlotOf(words[1])};
+  }
+  std::vector<sharding::Slot> slots;
+  for (const std::string& key : job.keys) slots.push_back(sharding::SlotOf(key));
+  SortUnique(slots);
+  return slots;
+}
+
 // A job may have waited for long, and its batch travels with the login of another connection.
 node::Error RefuseToStart(const Job& job, MonoTime now, const kv::Limits& limits) {
   kv::Validator check(limits);
@@ -66,9 +80,7 @@ JobRunner::JobRunner(ShardCaller& shards, const CallPolicy& policy, const Option
 void JobRunner::Run(std::unique_ptr<Job> job) {
   job->limits = &*limits_;
   job->keys = KeysOfJob(*job, *job->limits);
-  std::vector<sharding::Slot> slots;
-  for (const std::string& key : job->keys) slots.push_back(sharding::SlotOf(key));
-  SortUnique(slots);
+  std::vector<sharding::Slot> slots = SlotsOfQueue(*job);
   const MonoTime now = context_.shards.gateway().clock().Now();
   context_.shards.gateway().key_sampler().CountScript(job->keys, job->database, job->auth->user(),
                                                       now);

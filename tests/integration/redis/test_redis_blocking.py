@@ -72,6 +72,15 @@ def test_the_clients_of_a_node_are_served_in_order(wires: list[Wire]) -> None:
             assert workers[i].read() == encode("q", i)
 
 
+def test_many_workers_move_from_one_list_to_their_own(wires: list[Wire]) -> None:
+    workers = [block(wires[0], f"blmove q worker-{i} left left 0") for i in range(100)]
+    wires[1]("rpush", "q", *range(100))
+    # Moves that conflicted with each other would finish in any order, or time out.
+    assert [int(worker.read().split()[1]) for worker in workers] == list(range(100))
+    moved = wires[2].pipeline([["lrange", f"worker-{i}", 0, -1] for i in range(100)])
+    assert moved == [encode(i) for i in range(100)]
+
+
 def test_other_types_and_databases_leave_a_client_blocked(wires: list[Wire]) -> None:
     worker = block(wires[0], "select 3\r\nblpop q 0")
     wires[1].pipeline([["rpush", "q", "of 0"], ["select", 3], ["zadd", "q", 1, "x"]])

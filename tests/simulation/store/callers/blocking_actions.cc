@@ -153,7 +153,10 @@ class QueueRound {
       if (sharding::SlotOf(keys[0]) == sharding::SlotOf(keys.back())) {
         request->Add(step, writable);
       } else {
-        request->AddAtomic(step, writable).context.runs_on_copies = true;
+        Chain& chain = request->Add(step, writable);
+        chain.context.runs_on_copies = true;
+        // Moves share a commit if their sources are in one slot.
+        chain.batch = sharding::SlotOf(keys[0]).value + 1;
       }
     }
     return is_served;

@@ -182,14 +182,23 @@ void SendAcrossSlots(Caller& caller, RedisClient& client) {
   });
 }
 
+// Single moves share a commit if their sources are in one slot.
+void NoteHowCommandsRun(Chain& chain, const std::vector<Words>& commands) {
+  chain.context.runs_on_copies = std::ranges::any_of(commands, RunsLikeScript);
+  if (!chain.context.runs_on_copies || commands.size() > 1) return;
+  if (commands[0][0].ends_with("lmove") || commands[0][0].ends_with("rpoplpush"))
+    chain.batch = sharding::SlotOf(commands[0][1]).value + 1;
+}
+
 void SendAtomicAcrossSlots(Caller& caller, RedisClient& client) {
   const Words words = caller.DrawAcrossSlots().CommandOnSeveralKeys();
   const RequestPtr request = caller.Begin(DescribeCommands({words}));
   request->Uses(words);
   client.Send({words}, [=, &caller, resp3 = client.resp3()](const Replies& replies) {
     const bool is_served = request->End(EndingOfReply(replies[0]), replies[0]);
-    request->AddAtomic(RunCommands({words}, replies, {resp3}), KeysOfAll({words}, true))
-        .context.runs_on_copies = RunsLikeScript(words);
+    NoteHowCommandsRun(
+        request->AddAtomic(RunCommands({words}, replies, {resp3}), KeysOfAll({words}, true)),
+        {words});
     caller.done(is_served);
   });
 }
@@ -291,8 +300,7 @@ class RedisTransaction : public std::enable_shared_from_this<RedisTransaction> {
       run.Expect(is_nil ? may_abort : may_run);
       if (!is_nil) commands(run);
     };
-    request.AddAtomic(step, KeysOfAll(commands_, true)).context.runs_on_copies =
-        std::ranges::any_of(commands_, RunsLikeScript);
+    NoteHowCommandsRun(request.AddAtomic(step, KeysOfAll(commands_, true)), commands_);
   }
 
   Caller& caller_;
