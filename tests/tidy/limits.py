@@ -31,7 +31,6 @@ FIXED = {
         kUserFollows kYearMs call_info.kLongest recovery_marks.kStep recovery_marks.kStepsMax
         secrets.kPasses session_merge.kAnswerBytesMax kMaxListedNodes kOpenCallBytes
         kParsedFieldBytes kTicketBytesMax kTicketParts kAllShards kDatabaseCount
-       
         kSafeEntryBytes kTtlOfAbsentKey kSignBit kStoredScoreBytes kTreeFieldExtraBytes""",
     "dictated by Redis, Lua or LevelDB": """
         kAlwaysGrantedBytes kBlockStartBytes kBulkBytesBeforeLogin kBulkBytesMax
