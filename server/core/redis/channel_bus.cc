@@ -55,7 +55,7 @@ uint64_t ChannelBus::Run(const ChannelRequest& request, std::vector<std::string>
   uint64_t left_out = 0;
   for (const auto& [name, clients] : subscribed) {
     if (!kv::redis::MatchesGlob(request.name, name)) continue;
-    bytes += sizeof(name) + name.size();
+    bytes += sizeof(std::string) + name.size();
     if (bytes > kv::redis::kReplyBytesMax) {
       ++left_out;
     } else {

@@ -123,7 +123,7 @@ Reply ChannelListReply(const Client& client, ChannelKind kind, const ChannelResu
   size_t count = 0;
   for (const std::string& name : results.names) {
     if (guard != nullptr &&
-        !guard->Allows(client.auth->user(), node::Action::kRead, name, /*keyspace=*/0))
+        !guard->Allows(client.auth->user(), node::Action::kRead, name, /*database=*/0))
       continue;
     items += Bulk(name);
     ++count;
