@@ -2,7 +2,16 @@
 
 #include <algorithm>
 
+#include "base/limit.h"
+#include "kv/sha256.h"
+
 namespace flotilla::kv::redis {
+
+namespace {
+
+FLOTILLA_LIMIT(size_t, kMemberBytesInName, 256, 2);
+
+}  // namespace
 
 void PutPageEntry(std::string& out, const PageEntry& entry) {
   PutVarint(out, 2 * entry.text.size() + (entry.page != 0 ? 1 : 0));
@@ -49,21 +58,31 @@ TreeRoot DecodeTreeRoot(std::string_view value) {
   return {.last_drop = in.Varint(), .metadata = in.String(), .page = in.rest()};
 }
 
-std::string MemberFieldOf(std::string_view element) {
+std::string MemberField(std::string_view member) {
   std::string name(1, kMemberFieldPrefix);
-  name += element.substr(std::min(kStoredScoreBytes, element.size()));
+  name += member.substr(0, kMemberBytesInName);
+  if (member.size() > kMemberBytesInName) name += Sha256(member);
   return name;
 }
 
-std::string EncodeMemberRow(const MemberRow& row) {
-  std::string value(row.score);
-  PutVarint(value, row.stamp);
+std::string MemberFieldOf(std::string_view element) {
+  return MemberField(element.substr(std::min(kStoredScoreBytes, element.size())));
+}
+
+std::string MemberOfField(std::string_view name, std::string_view value) {
+  return std::string(name.substr(1, kMemberBytesInName)).append(DecodeMemberRow(value).rest);
+}
+
+std::string EncodeMemberRow(std::string_view element, uint64_t stamp) {
+  std::string value(element.substr(0, kStoredScoreBytes));
+  PutVarint(value, stamp);
+  value += element.substr(std::min(kStoredScoreBytes + kMemberBytesInName, element.size()));
   return value;
 }
 
 MemberRow DecodeMemberRow(std::string_view value) {
   Decoder in(value);
-  return {.score = in.Raw(kStoredScoreBytes), .stamp = in.Varint()};
+  return {.score = in.Raw(kStoredScoreBytes), .stamp = in.Varint(), .rest = in.rest()};
 }
 
 bool ForEachTreeField(
@@ -72,8 +91,7 @@ bool ForEachTreeField(
     absl::FunctionRef<void(std::string_view name, std::string_view value)> visit) {
   const auto visit_member = [&](std::string_view element) {
     if (!HasMemberRows(head)) return;
-    visit(MemberFieldOf(element),
-          EncodeMemberRow({element.substr(0, kStoredScoreBytes), head.added}));
+    visit(MemberFieldOf(element), EncodeMemberRow(element, head.added));
   };
   std::vector<uint64_t> pages;
   if (!ExpandPage(0, DecodeTreeRoot(value).page, pages, visit_member)) return false;

@@ -2,7 +2,9 @@
 //
 //   Item::value         last_drop, the metadata's length, the metadata, the root page
 //   field 'p' number    a page if the number is even, and a large element if it is odd
-//   field 'm' member    in a sorted set with pages: the score, and a stamp (MemberRow)
+//   field 'm' member    in a sorted set with pages: the score, and a stamp (MemberRow).
+//                       A long member has its first 256 bytes and its SHA-256 in the name, and
+//                       the rest after the stamp, so that its tombstone is small.
 //
 //   page                a byte for its level, which is 0 in a leaf, and then entries
 //   entry               2 * length, a small element
@@ -34,11 +36,31 @@ struct PageEntry {
 
 void PutPageEntry(std::string& out, const PageEntry& entry);
 
-inline PageEntry TakePageEntry(Decoder& in) {
-  const uint64_t tag = in.Varint();
+// Most of a command's time goes to scanning pages, so short numbers are decoded without a call.
+[[gnu::always_inline]] inline uint64_t TakePageNumber(Decoder& in) {
+  const std::string_view rest = in.rest();
+  uint64_t value = 0;
+#pragma GCC unroll 4
+  for (size_t i = 0; i < 4; ++i) {
+    if (i == rest.size()) break;
+    const uint64_t byte = static_cast<uint8_t>(rest[i]);
+    value |= (byte & 0x7f) << (7 * i);
+    if (byte >= 0x80) continue;
+    in.Raw(i + 1);
+    return value;
+  }
+  // The copy lets the compiler keep `in` in registers.
+  Decoder copy = in;
+  value = copy.Varint();
+  in = copy;
+  return value;
+}
+
+[[gnu::always_inline]] inline PageEntry TakePageEntry(Decoder& in) {
+  const uint64_t tag = TakePageNumber(in);
   const std::string_view text = in.Raw(tag / 2);
   if (tag % 2 == 0) return {text, 0, 1, text.size()};
-  return {text, in.Varint(), in.Varint(), in.Varint()};
+  return {text, TakePageNumber(in), TakePageNumber(in), TakePageNumber(in)};
 }
 
 inline bool IsLargeElement(uint64_t page) { return page % 2 == 1; }
@@ -65,14 +87,17 @@ inline constexpr size_t kStoredScoreBytes = 8;
 // tells the reaper whether the member has been added again since.
 struct MemberRow {
   std::string_view score;
-  uint64_t stamp = 0;  // CollectionHead::added when the row was written
+  uint64_t stamp = 0;     // CollectionHead::added when the row was written
+  std::string_view rest;  // the part of the member that the name lacks
 };
 inline bool HasMemberRows(const CollectionHead& head) {
   return head.type == ValueType::kSortedSet && head.added > 0;
 }
 inline constexpr char kMemberFieldPrefix = 'm';
+std::string MemberField(std::string_view member);
 std::string MemberFieldOf(std::string_view element);
-std::string EncodeMemberRow(const MemberRow& row);
+std::string MemberOfField(std::string_view name, std::string_view value);
+std::string EncodeMemberRow(std::string_view element, uint64_t stamp);
 MemberRow DecodeMemberRow(std::string_view value);
 
 // No field of a tree exceeds the limit for values by more than this.

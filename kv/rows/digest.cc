@@ -1,7 +1,5 @@
 #include "kv/rows/digest.h"
 
-#include <openssl/evp.h>
-
 #include <memory>
 
 #include "absl/strings/escaping.h"
@@ -11,6 +9,7 @@
 #include "kv/rows/history_rows.h"
 #include "kv/rows/leases.h"
 #include "kv/rows/rows.h"
+#include "kv/sha256.h"
 
 namespace flotilla::kv {
 
@@ -18,14 +17,6 @@ namespace {
 
 // A row counts for so much beyond its size, which bounds the rows of a page as well.
 constexpr uint64_t kBytesPerRow = 64;
-
-// A CRC would miss just those changes that have passed the engine's own checksums.
-std::string Sha256(std::string_view bytes) {
-  unsigned char hash[EVP_MAX_MD_SIZE];
-  unsigned int size = 0;
-  FLOTILLA_CHECK(EVP_Digest(bytes.data(), bytes.size(), hash, &size, EVP_sha256(), nullptr) == 1);
-  return {hash, hash + size};
-}
 
 // The two rows about the replica count by their meaning, whichever build has written them.
 absl::Status PutValue(std::string& out, std::string_view key, std::string_view value) {
@@ -71,6 +62,7 @@ absl::StatusOr<PageDigest> DigestOf(const storage::StateReader& state, const Dig
     bytes += kBytesPerRow + key.size() + content.size() - before;
   }
   FLOTILLA_RETURN_IF_ERROR(rows->status());
+  // A CRC would miss just those changes that have passed the engine's own checksums.
   digest.hash = Sha256(content);
   return digest;
 }

@@ -31,7 +31,9 @@ class TreeTest : public testing::TestWithParam<ValueType>, public Store {
   }
   void WriteField(CollectionHead&, std::string_view, std::string_view) override {}
   void EraseField(CollectionHead&, std::string_view) override {}
-  void WalkFields(const CollectionHead&, uint64_t, absl::FunctionRef<bool(const Field&)>) override {
+  void WalkFields(const CollectionHead&, uint64_t,
+                  absl::FunctionRef<bool(const Field&)> visit) override {
+    for (const auto& [name, value] : fields_) visit({.name = name, .value = value});
   }
   void PutTreeField(const CollectionHead&, std::string_view name,
                     std::optional<std::string_view> value) override {
@@ -157,6 +159,14 @@ TEST_P(TreeTest, ALongRangeIsErasedWithFewRows) {
   EXPECT_LT(rows_touched_, 40);
   model_.erase(model_.begin() + 500, model_.end() - 500);
   CheckRows();
+}
+
+TEST_P(TreeTest, LongElementsHaveShortNamesAndAreScannedWhole) {
+  Fill(1000);
+  for (const auto& [name, value] : fields_) ASSERT_LE(name.size(), 1 + 256 + 32);
+  std::vector<std::string> scanned;
+  Open().ScanMembers(0, 1000, [&](std::string_view element) { scanned.emplace_back(element); });
+  EXPECT_TRUE(std::ranges::is_permutation(scanned, model_));
 }
 
 TEST_P(TreeTest, DamageIsReportedAndEndsEveryOperation) {

@@ -25,8 +25,7 @@ void Collection::SetMetadata(std::string metadata) {
 }
 
 void Collection::AddMemberRow(std::string_view element) {
-  changed_members_[MemberFieldOf(element)] =
-      EncodeMemberRow({element.substr(0, kStoredScoreBytes), head().added});
+  changed_members_[MemberFieldOf(element)] = EncodeMemberRow(element, head().added);
 }
 
 void Collection::Insert(uint64_t rank, std::span<const std::string_view> elements) {
@@ -89,7 +88,7 @@ void Collection::WriteFields() {
 
 std::optional<std::string> Collection::ElementIfPresent(std::string_view member,
                                                         std::string_view row) const {
-  const auto [score, stamp] = DecodeMemberRow(row);
+  const auto [score, stamp, rest] = DecodeMemberRow(row);
   if (stamp == 0) NoteDamage();
   std::string element(score);
   element += member;
@@ -107,7 +106,7 @@ std::optional<std::string> Collection::FindMember(std::string_view member) const
     });
     return found;
   }
-  const std::string name = kMemberFieldPrefix + std::string(member);
+  const std::string name = MemberField(member);
   if (const auto changed = changed_members_.find(name); changed != changed_members_.end()) {
     found = changed->second;
   } else if (exists() && HasMemberRows(*item_.collection)) {
@@ -140,7 +139,7 @@ uint64_t Collection::ScanMembers(uint64_t cursor, uint64_t count,
     last = field.cursor;
     bytes += field.name.size() + field.value.size();
     if (field.name.starts_with(kMemberFieldPrefix))
-      rows.emplace_back(field.name.substr(1), field.value);
+      rows.emplace_back(MemberOfField(field.name, field.value), field.value);
     return true;
   });
   for (const auto& [member, row] : rows) {

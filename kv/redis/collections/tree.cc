@@ -28,8 +28,9 @@ struct PageSummary {
 
 PageSummary SummaryOf(std::string_view page) {
   PageSummary summary;
-  Decoder in(page);
-  const bool is_leaf = in.Fixed8() == 0;
+  if (page.empty()) return {.is_valid = false};
+  Decoder in = EntriesOf(page);
+  const bool is_leaf = IsLeaf(page);
   while (!in.done()) {
     const PageEntry entry = TakePageEntry(in);
     const bool is_element = entry.page == 0 || IsLargeElement(entry.page);
