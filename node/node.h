@@ -120,6 +120,8 @@ class Node : public PeerEvents {
   virtual std::vector<std::pair<sharding::ShardDescriptor, Route>> ShardMap() const = 0;
   // Whether a linearizable read would be served here or by a reachable leader, for /readyz.
   virtual bool Ready() const = 0;
+  // The cluster version as far as this node knows. It never falls.
+  virtual uint32_t cluster_version() const = 0;
 };
 
 }  // namespace flotilla::node

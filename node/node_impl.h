@@ -50,6 +50,7 @@ class NodeImpl final : public Node, public ClusterJoin::Listener {
   absl::StatusOr<ScrubProgress> Scrub(ShardId shard, LogIndex after) override;
   absl::StatusOr<BackupSource*> BackupSourceOf(ShardId shard) override;
   Broadcaster& broadcaster() override { return broadcaster_; }
+  uint32_t cluster_version() const override { return state_.cluster_version; }
   void SetNodeDuty(NodeId node, sharding::NodeDuty duty,
                    absl::AnyInvocable<void(absl::Status)> done) override {
     metadata_->SetNodeDuty(node, duty, std::move(done));

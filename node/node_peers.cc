@@ -27,7 +27,6 @@ void NodeImpl::OnClusterVersion(uint32_t version) {
   state_.cluster_version = version;
   transport_.SetClusterVersion(version);
   outbox_.SetClusterVersion(version);
-  broadcaster_.SetClusterVersion(version);
   if (version >= kv::kVersionWithIndexRecord) log_->BeginIndexRecords();
   metrics_.cluster_version.Set(version);
 }

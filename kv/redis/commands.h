@@ -40,9 +40,10 @@ enum Trait : uint16_t {
   kDivides = 1 << 3,               // it can run in each of its slots separately
   kBlind = 1 << 4,                 // it needs no right to read its keys
   kSetsExpiry = 1 << 5 | kWrites,  // a full disk refuses it if the key would live longer
-  kBlocks = 1 << 6,         // outside MULTI and scripts, the node waits while it finds nothing
-  kEnqueues = 1 << 7,       // in a pipeline it waits for the earlier writes to other slots
-  kSinceVersion4 = 1 << 8,  // AllCommands adds it to the tables that are new as a whole
+  kBlocks = 1 << 6,           // outside MULTI and scripts, the node waits while it finds nothing
+  kEnqueues = 1 << 7,         // in a pipeline it waits for the earlier writes to other slots
+  kSinceVersion4 = 1 << 8,    // it needs cluster version 4; AllCommands marks most such commands
+  kMoves = 1 << 9 | kWrites,  // it pushes to its second key what it pops from its first
 };
 
 // Counts the name too. A negative arity is a minimum.

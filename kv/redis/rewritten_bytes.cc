@@ -39,7 +39,7 @@ std::optional<int64_t> IntegerIn(std::string_view reply) {
 }
 
 // Holds one key without its value, and notes what a command writes to it.
-class TrialStore final : public Store {
+class TrialStore final : public EmptyStore {
  public:
   // `pttl` is as the command of that name answers.
   TrialStore(int64_t pttl, bool is_hash, int64_t now_ms)
@@ -63,23 +63,7 @@ class TrialStore final : public Store {
     lives_longer_ =
         !item.lifetime.has_value() || (pttl_ != kStays && item.lifetime->left_ms > pttl_);
   }
-  void Erase(std::string_view, uint64_t) override {}
-
-  CollectionHead NewCollection() override { return {}; }
-  std::optional<std::string> FindField(const CollectionHead&, std::string_view) override {
-    return {};
-  }
-  void WriteField(CollectionHead&, std::string_view, std::string_view) override {}
-  void EraseField(CollectionHead&, std::string_view) override {}
-  void PutTreeField(const CollectionHead&, std::string_view,
-                    std::optional<std::string_view>) override {}
-  void WalkFields(const CollectionHead&, uint64_t, absl::FunctionRef<bool(const Field&)>) override {
-  }
-
-  uint64_t NextRandom() override { return 0; }
   int64_t unix_ms() const override { return now_ms_; }
-  size_t max_value_bytes() const override { return 0; }
-  uint64_t bytes_handled() const override { return 0; }
 
  private:
   static constexpr int64_t kStays = -1;

@@ -94,6 +94,28 @@ class Store {
   virtual void Spend(uint64_t /*bytes*/) {}
 };
 
+// Has no keys and drops all writes, so a command that runs here only checks its arguments.
+class EmptyStore : public Store {
+ public:
+  std::optional<Item> Find(std::string_view) override { return std::nullopt; }
+  void Write(std::string_view, const Item&) override {}
+  void Erase(std::string_view, uint64_t) override {}
+  CollectionHead NewCollection() override { return {}; }
+  std::optional<std::string> FindField(const CollectionHead&, std::string_view) override {
+    return std::nullopt;
+  }
+  void WriteField(CollectionHead&, std::string_view, std::string_view) override {}
+  void EraseField(CollectionHead&, std::string_view) override {}
+  void WalkFields(const CollectionHead&, uint64_t, absl::FunctionRef<bool(const Field&)>) override {
+  }
+  void PutTreeField(const CollectionHead&, std::string_view,
+                    std::optional<std::string_view>) override {}
+  uint64_t NextRandom() override { return 0; }
+  int64_t unix_ms() const override { return 0; }
+  size_t max_value_bytes() const override { return SIZE_MAX; }
+  uint64_t bytes_handled() const override { return 0; }
+};
+
 }  // namespace flotilla::kv::redis
 
 #endif  // FLOTILLA_KV_REDIS_STORE_H_

@@ -42,12 +42,10 @@ class Broadcaster {
   // Requires kv::kVersionWithChannels. `done` runs within seconds, and at once if there is no peer
   // to wait for.
   void Send(std::string payload, Done done);
-  uint32_t cluster_version() const { return cluster_version_; }
   // Callers should then begin nothing that needs a broadcast.
   bool is_stopping() const { return is_stopping_; }
 
   // The node calls the rest.
-  void SetClusterVersion(uint32_t version) { cluster_version_ = version; }
   void OnReachable(NodeId node);
   void OnUnreachable(NodeId node);
   void OnBroadcast(NodeId from, const Broadcast& broadcast);
@@ -90,7 +88,6 @@ class Broadcaster {
   const uint64_t process_;
   Transmit transmit_;
   Listener* listener_ = nullptr;
-  uint32_t cluster_version_ = 1;
   bool is_stopping_ = false;
   bool has_stopped_ = false;
   // The sum of the ticks, so that a pause of this node is not held against its peers.

@@ -16,8 +16,6 @@ namespace flotilla::server {
 
 class FakeNode : public node::Node {
  public:
-  FakeNode() { broadcaster_.SetClusterVersion(kv::kNewestClusterVersion); }
-
   // Every write gets the next version, every read finds nothing, unless the test says otherwise.
   std::function<void(node::WriteRequest, node::WriteDone)> on_write =
       [this](const node::WriteRequest&, node::WriteDone done) {
@@ -50,6 +48,7 @@ class FakeNode : public node::Node {
   node::NodeStatus status;
   std::vector<std::pair<sharding::ShardDescriptor, node::Route>> shards;
   bool ready = true;
+  uint32_t known_cluster_version = kv::kNewestClusterVersion;
 
   void Write(node::WriteRequest request, node::WriteDone done) override {
     on_write(std::move(request), std::move(done));
@@ -107,6 +106,7 @@ class FakeNode : public node::Node {
   }
   node::Broadcaster& broadcaster() override { return broadcaster_; }
   bool Ready() const override { return ready; }
+  uint32_t cluster_version() const override { return known_cluster_version; }
 
   absl::StatusOr<std::string> OnExchange(std::string_view) override { return ""; }
   absl::StatusOr<NodeId> OnHandshake(std::string_view) override { return NodeId(1); }

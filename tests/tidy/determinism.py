@@ -62,7 +62,7 @@ SLEEP_IN_TESTS = ("tests/integration/", "tests/tidy/")
 
 UNORDERED = re.compile(
     r"\b(?:std::unordered_(?:multi)?(?:map|set)|absl::(?:flat|node)_hash_(?:map|set))\s*<")
-EXCUSE = "order does not escape"
+EXCUSE = "order does not matter"
 # How far above a loop the excuse may stand.
 EXCUSE_LINES = 3
 
@@ -175,7 +175,7 @@ CHECKS = [
         ],
     ),
     Check(
-        "no walk over an unordered container whose order could escape",
+        "no walk over an unordered container whose order could matter",
         find_unordered_walks,
         bad=[
             {"kv/a.h": "absl::flat_hash_map<int, std::vector<int>> rows_;\n",
@@ -187,7 +187,7 @@ CHECKS = [
         good=[
             {"kv/a.cc": "std::map<int, int> rows;\nfor (auto& r : rows) Emit(r);\n"},
             {"kv/a.cc": "absl::flat_hash_map<int, int> rows_;\nrows_.find(1);\n"},
-            {"kv/a.cc": "std::unordered_map<int, int> m;\n// A sum: order does not escape.\n"
+            {"kv/a.cc": "std::unordered_map<int, int> m;\n// A sum: order does not matter.\n"
                         "for (auto& x : m) sum += x;\n"},
             {"server/main.cc": "std::unordered_map<int, int> m;\nfor (auto& x : m) sum += x;\n"},
         ],

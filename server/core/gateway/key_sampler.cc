@@ -94,13 +94,13 @@ void KeySampler::EndSample(size_t decoded_bytes) {
 void KeySampler::Window::ForgetRareKeys() {
   std::vector<double> totals;
   totals.reserve(tallies.size());
-  // The order does not escape: only the median is used.
+  // The order does not matter, because only the median is used.
   for (const auto& [key, tally] : tallies) totals.push_back(tally.total());
   const auto median = totals.begin() + std::ssize(totals) / 2;
   std::ranges::nth_element(totals, median);
   absl::erase_if(tallies, [&](const auto& one) { return one.second.total() <= *median; });
   key_bytes = 0;
-  // The order does not escape from a sum.
+  // The order does not matter for a sum.
   for (const auto& [key, tally] : tallies) key_bytes += key.first.size();
 }
 
@@ -113,7 +113,7 @@ std::vector<KeyRate> KeySampler::Rates(MonoTime now) const {
     if (now >= window->end + kWindow) continue;
     covered = std::max<Duration>(covered, now - window->end + kWindow);
     stride = std::max(stride, window->stride);
-    // The order does not escape, because `sums` is sorted.
+    // The order does not matter, because `sums` is sorted.
     for (const auto& [key, tally] : window->tallies) {
       Tally& sum = sums[key];
       sum.reads += tally.reads;

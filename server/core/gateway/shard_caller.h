@@ -75,7 +75,7 @@ class ShardCaller final : public AnswerSink, public std::enable_shared_from_this
     std::shared_ptr<JointAdmission> joint;
     size_t shared_by = 1;
     uint32_t failed = 0;
-    size_t timed_out = 0;  // of those that failed
+    size_t timed_out = 0;  // these attempts count in `failed` too
   };
   struct WriteCall {
     sharding::Slot slot;
@@ -122,7 +122,7 @@ class ShardCaller final : public AnswerSink, public std::enable_shared_from_this
   absl::flat_hash_map<uint64_t, Sent> sent_;  // by operation id
   uint64_t last_id_ = 0;
   std::vector<ClientOperation> unsubmitted_;
-  MonoTime first_received_;  // of those
+  MonoTime first_received_;  // when the oldest operation in `unsubmitted_` arrived
 };
 
 }  // namespace flotilla::server

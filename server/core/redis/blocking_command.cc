@@ -11,30 +11,6 @@ namespace flotilla::server::redis {
 
 namespace {
 
-using kv::redis::CollectionHead;
-
-// A command that runs here checks its arguments and nothing else.
-class EmptyStore final : public kv::redis::Store {
- public:
-  std::optional<kv::redis::Item> Find(std::string_view) override { return std::nullopt; }
-  void Write(std::string_view, const kv::redis::Item&) override {}
-  void Erase(std::string_view, uint64_t) override {}
-  CollectionHead NewCollection() override { return {}; }
-  std::optional<std::string> FindField(const CollectionHead&, std::string_view) override {
-    return std::nullopt;
-  }
-  void WriteField(CollectionHead&, std::string_view, std::string_view) override {}
-  void EraseField(CollectionHead&, std::string_view) override {}
-  void WalkFields(const CollectionHead&, uint64_t,
-                  absl::FunctionRef<bool(const kv::redis::Field&)>) override {}
-  void PutTreeField(const CollectionHead&, std::string_view,
-                    std::optional<std::string_view>) override {}
-  uint64_t NextRandom() override { return 0; }
-  int64_t unix_ms() const override { return 0; }
-  size_t max_value_bytes() const override { return SIZE_MAX; }
-  uint64_t bytes_handled() const override { return 0; }
-};
-
 // Returns the last value of an option of XREAD.
 std::optional<int64_t> StreamOption(const Words& words, std::string_view name) {
   std::optional<int64_t> value;
@@ -63,7 +39,7 @@ Words StringsIn(std::string_view reply) {
 bool BlockingCommand::MayBlock(const kv::redis::Command& command, const Words& words) {
   if (!command.Has(kv::redis::kBlocks) || command.KeysIn(words).is_malformed) return false;
   if (command.name == "xread" && !StreamOption(words, "block").has_value()) return false;
-  EmptyStore store;
+  kv::redis::EmptyStore store;
   return !IsError(command.run({words, store, /*resp3=*/false}));
 }
 

@@ -27,12 +27,11 @@ void AddChannelResults(std::string_view answer, ChannelResults& sum) {
 }  // namespace
 
 bool ChannelBus::is_supported() const {
-  return broadcaster_.cluster_version() >= kv::kVersionWithChannels;
+  return node_.cluster_version() >= kv::kVersionWithChannels;
 }
 
 node::Error ChannelBus::RefuseUse() const {
-  if (!is_supported())
-    return node::NeedsUpgrade(kv::kVersionWithChannels, broadcaster_.cluster_version());
+  if (!is_supported()) return node::NeedsUpgrade(kv::kVersionWithChannels, node_.cluster_version());
   return broadcaster_.is_stopping() ? node::ShuttingDown() : node::Error();
 }
 

@@ -10,6 +10,7 @@
 
 #include "absl/functional/any_invocable.h"
 #include "base/limit.h"
+#include "node/node.h"
 #include "node/peer/broadcaster.h"
 #include "server/core/redis/subscriptions.h"
 
@@ -38,9 +39,9 @@ struct ChannelResults {
 
 class ChannelBus final : public node::Broadcaster::Listener {
  public:
-  ChannelBus(node::Broadcaster& broadcaster, Subscriptions& subscriptions)
-      : broadcaster_(broadcaster), subscriptions_(subscriptions) {
-    broadcaster.SetListener(*this);
+  ChannelBus(node::Node& node, Subscriptions& subscriptions)
+      : node_(node), subscriptions_(subscriptions) {
+    broadcaster_.SetListener(*this);
   }
 
   // Whether the cluster version has channels.
@@ -63,7 +64,8 @@ class ChannelBus final : public node::Broadcaster::Listener {
 
   uint64_t Run(const ChannelRequest& request, std::vector<std::string>& names);
 
-  node::Broadcaster& broadcaster_;
+  node::Node& node_;
+  node::Broadcaster& broadcaster_ = node_.broadcaster();
   Subscriptions& subscriptions_;
   int lists_ = 0;
 };

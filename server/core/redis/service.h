@@ -76,8 +76,7 @@ struct Service {
   Service(node::Node& node, std::shared_ptr<ShardCaller> shard_caller, ServiceOptions given)
       : options(std::move(given)),
         gateway(shard_caller->gateway()),
-        broadcaster(node.broadcaster()),
-        channels(node.broadcaster(), subscriptions),
+        channels(node, subscriptions),
         shards(std::move(shard_caller)),
         topology(node, shards->ranges(), gateway.clock(), options.address,
                  options.cluster_address) {
@@ -93,7 +92,6 @@ struct Service {
   InputBudget own_input{256 << 20};
   InputBudget& input = options.input != nullptr ? *options.input : own_input;
   Gateway& gateway;
-  const node::Broadcaster& broadcaster;       // knows the cluster version
   std::map<uint64_t, const Client*> clients;  // by id; outlives the calls of `shards`
   Subscriptions subscriptions{input};
   ChannelBus channels;

@@ -87,7 +87,7 @@ std::optional<Reply> Route(const Client& client, const Command& command, Words w
   if (command.LacksValue(words)) return WrongArity(command.name);
   if (std::optional<Reply> denied = RefuseForbidden(client, command, words)) return denied;
   // The shard would refuse the command's neighbours in the pipeline with it.
-  const uint32_t version = client.service.broadcaster.cluster_version();
+  const uint32_t version = client.service.gateway.node().cluster_version();
   if (version < kv::kVersionWithCollections && command.Has(kv::redis::kSinceVersion4))
     return ToReply(node::NeedsUpgrade(kv::kVersionWithCollections, version));
   parts = Divide(command, std::move(words));

@@ -40,7 +40,7 @@ TEST_F(RedisPipelineTest, OtherSlotsWaitOnlyForAScriptThatMayUseUndeclaredKeys) 
 }
 
 TEST_F(RedisPipelineTest, ACommandThatNeedsAnUpgradeFailsWithoutItsNeighbours) {
-  node_.broadcaster().SetClusterVersion(3);
+  node_.known_cluster_version = 3;
   EXPECT_THAT(Ask(Connect(), "incr a\nsadd a b\nincr a\n"),
               testing::MatchesRegex(":1\r\n-.*version 4.*\r\n:2\r\n"));
 }

@@ -76,6 +76,7 @@ class WatchedNode final : public node::Node {
   }
   node::Broadcaster& broadcaster() override { return node_->broadcaster(); }
   bool Ready() const override { return node_->Ready(); }
+  uint32_t cluster_version() const override { return node_->cluster_version(); }
   absl::StatusOr<node::ScrubProgress> Scrub(ShardId shard, LogIndex after) override {
     return node_->Scrub(shard, after);
   }
