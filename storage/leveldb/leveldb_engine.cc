@@ -11,6 +11,7 @@
 #include "storage/leveldb/leveldb_reader.h"
 #include "storage/leveldb/leveldb_status.h"
 #include "storage/leveldb/memory_only.h"
+#include "storage/leveldb/memtable.h"
 
 namespace flotilla::storage {
 namespace {
@@ -125,6 +126,7 @@ void LevelDBEngine::ScanMemory(size_t& bytes, absl::FunctionRef<void(const State
 leveldb::WriteBatch LevelDBEngine::RowsOf(const WriteBatch& batch, LogIndex applied) {
   leveldb::WriteBatch rows;
   rows_have_deletion_ = false;
+  Memtable::added_on_this_thread = {};
   for (const WriteBatch::Operation& operation : batch.operations()) {
     FLOTILLA_CHECK_MSG(operation.key != kAppliedKey, "the empty key is the engine's");
     read_rows_.Forget(operation.key);
@@ -140,7 +142,7 @@ leveldb::WriteBatch LevelDBEngine::RowsOf(const WriteBatch& batch, LogIndex appl
 }
 
 void LevelDBEngine::RowsWritten(LevelDBDatabase& open, LogIndex applied, size_t bytes) {
-  open.env->BatchReturned(applied, bytes);
+  open.env->BatchReturned(applied, bytes, Memtable::added_on_this_thread);
   applied_ = applied;
   if (rows_have_deletion_) last_deletion_ = applied.value();
 }
@@ -153,6 +155,7 @@ absl::Status LevelDBEngine::Write(const WriteBatch& batch, LogIndex applied) {
   if (is_flush_owed_.exchange(false) && !Flush().ok()) is_flush_owed_ = true;
   FLOTILLA_ASSIGN_OR_RETURN(const std::shared_ptr<LevelDBDatabase> open, database());
   leveldb::WriteBatch rows = RowsOf(batch, applied);
+  const Memtable::Lookahead lookahead(batch);
   MutexLock writing(write_mu_);
   FLOTILLA_RETURN_IF_ERROR(WriteNow(*open, &rows));
   RowsWritten(*open, applied, rows.ApproximateSize());
@@ -168,6 +171,7 @@ bool LevelDBEngine::WriteToMemory(const WriteBatch& batch, LogIndex applied) {
   bool written = false;
   if (!NeedsWriterThread(**open, (*open)->Level0Files())) {
     leveldb::WriteBatch rows = RowsOf(batch, applied);
+    const Memtable::Lookahead lookahead(batch);
     written = (*open)->db->Write({}, &rows).ok();
     if (written) RowsWritten(**open, applied, rows.ApproximateSize());
   }
@@ -199,7 +203,7 @@ absl::Status LevelDBEngine::Flush() {
   if (known.durable().batches == known.written().batches) {
     return FailedInBackground(open->env->CheckWritable());
   }
-  FLOTILLA_RETURN_IF_ERROR(ReserveSpaceToFlush(known));
+  FLOTILLA_RETURN_IF_ERROR(ReserveSpaceToFlush(*open->env));
   MutexLock writing(write_mu_);
   // Waiting for that compaction would hold up all writes behind this call.
   is_flush_deferred_ = open->env->memtable_held();
@@ -245,16 +249,17 @@ absl::Status LevelDBEngine::CheckSpaceToCompact() const {
   return DiskIsFull(free, "too few for a compaction");
 }
 
-absl::Status LevelDBEngine::ReserveSpaceToFlush(const LevelDBDurability& known) {
+absl::Status LevelDBEngine::ReserveSpaceToFlush(const LevelDBEnv& env) {
   FLOTILLA_ASSIGN_OR_RETURN(const uint64_t free, opener_.world.disk.FreeBytes(dir_));
-  const uint64_t unflushed = known.written().bytes - known.durable().bytes;
+  const uint64_t batches = env.durability().written().batches;
+  const uint64_t unflushed = env.BytesToFlush();
   FLOTILLA_RETURN_IF_ERROR(CheckFlushFits(unflushed, free));
   if (unflushed == 0) return absl::OkStatus();
   if (!opener_.world.compaction_room.Reserve(dir_, SpaceToFlush(unflushed),
                                              free - options_.disk_bytes_for_others)) {
     return DiskIsFull(free, "which other flushes need");
   }
-  reserved_for_batch_ = known.written().batches;
+  reserved_for_batch_ = batches;
   return absl::OkStatus();
 }
 
@@ -280,12 +285,20 @@ absl::Status LevelDBEngine::CheckSpace(size_t batch_bytes) {
   const LevelDBDurability known = open.ok() ? (*open)->env->durability() : LevelDBDurability();
   const uint64_t unchecked =
       std::min<uint64_t>(options_.write_buffer_bytes / 4, kUncheckedBytesMax);
+  const uint64_t unflushed = open.ok() ? (*open)->env->BytesToFlush() : 0;
+  // A memtable that outgrows the room can never be flushed. The owner cannot prevent that, because
+  // a small command may write much. A second flush waits for the first, which slows the writer
+  // down.
+  const uint64_t room = free - std::min(free, options_.disk_bytes_for_others);
+  if (unflushed > std::max(room / (known.flushing() ? 2 : 4), kUncheckedBytesMax)) {
+    if (absl::Status begun = Flush(); !begun.ok() && !absl::IsResourceExhausted(begun))
+      return begun;
+  }
   // LevelDB flushes a full memtable without asking.
   absl::Status space =
       free < options_.reserved_disk_bytes
           ? DiskIsFull(free, std::to_string(options_.reserved_disk_bytes) + " needed")
-          : CheckFlushFits(known.written().bytes - known.durable().bytes + batch_bytes + unchecked,
-                           free);
+          : CheckFlushFits(unflushed + batch_bytes + unchecked, free);
   if (space.ok()) bytes_until_space_check_ = unchecked;
   // Accept a batch that fits in the memtable, which needs no disk space yet. That keeps committed
   // writes visible and allows deletes, which free space.

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <iterator>
 #include <new>
+#include <span>
 #include <string>
 
 #include "absl/hash/hash.h"
@@ -21,11 +22,37 @@ struct HashedKey {
   std::string_view key() const { return text; }
 };
 
+// Returns eight bytes of the key, padded with zeros, as a number that sorts like them.
+uint64_t KeyBytesAt(std::string_view key, size_t offset) {
+  char bytes[8] = {};
+  if (offset < key.size()) key.copy(bytes, sizeof(bytes), offset);
+  return __builtin_bswap64(LoadFixed64(bytes));
+}
+
+// Sorts rows whose keys agree before `offset`. Most comparisons use the bytes that are copied into
+// the pairs, because reading a key misses the processor's cache.
+template <typename Row>
+void SortByKey(std::span<std::pair<uint64_t, Row*>> rows, size_t offset) {
+  if (rows.size() <= 256 || offset == 64) {
+    std::ranges::sort(rows, {}, [](const auto& one) { return one.second->key(); });
+    return;
+  }
+  for (auto& [bytes, row] : rows) bytes = KeyBytesAt(row->key(), offset);
+  std::ranges::sort(rows, {}, [](const auto& one) { return one.first; });
+  while (!rows.empty()) {
+    size_t equal = 1;
+    while (equal < rows.size() && rows[equal].first == rows[0].first) ++equal;
+    SortByKey(rows.first(equal), offset + 8);
+    rows = rows.subspan(equal);
+  }
+}
+
 }  // namespace
 
 class Memtable::Iterator final : public leveldb::Iterator {
  public:
-  Iterator(Memtable& table, std::optional<uint64_t> as_of) : table_(table), as_of_(as_of) {}
+  Iterator(Memtable& table, std::optional<uint64_t> as_of, uint64_t replaced_upto)
+      : table_(table), as_of_(as_of), replaced_upto_(replaced_upto) {}
 
   bool Valid() const override { return version_ != nullptr; }
   leveldb::Slice key() const override { return key_; }
@@ -45,7 +72,8 @@ class Memtable::Iterator final : public leveldb::Iterator {
   }
 
   void Next() override {
-    if (!as_of_.has_value() && version_->older != nullptr) return StandOn(row_, version_->older);
+    if (version_->sequence() > replaced_upto_ && version_->older != nullptr)
+      return StandOn(row_, version_->older);
     MoveUpFrom(row_->next.load(std::memory_order_acquire));
   }
 
@@ -88,6 +116,7 @@ class Memtable::Iterator final : public leveldb::Iterator {
 
   Memtable& table_;
   const std::optional<uint64_t> as_of_;
+  const uint64_t replaced_upto_;
   const Row* row_ = nullptr;
   const Version* version_ = nullptr;
   // It stays intact at the end, where LevelDB's BuildTable still reads the last key.
@@ -118,14 +147,33 @@ const Memtable::Version* Memtable::Row::AsOf(uint64_t sequence) const {
   return version;
 }
 
+void Memtable::Prefetch(Lookahead& ahead) const {
+  constexpr size_t kRowsAtOnce = 16;
+  const size_t first = ahead.added_++;
+  if (first % kRowsAtOnce != 0 || first >= ahead.rows_.size()) return;
+  const size_t count = std::min(kRowsAtOnce, ahead.rows_.size() - first);
+  OnlyHash hashes[kRowsAtOnce];
+  for (size_t i = 0; i < count; ++i) {
+    hashes[i] = {HashedKey{ahead.rows_[first + i].key}.hash};
+    by_key_.prefetch(hashes[i]);
+  }
+  for (size_t i = 0; i < count; ++i) {
+    const auto found = by_key_.find(hashes[i]);
+    if (found == by_key_.end()) continue;
+    __builtin_prefetch(found->row);
+    __builtin_prefetch(found->row + 1);
+  }
+}
+
 void Memtable::Add(uint64_t trailer, std::string_view key, std::string_view value) {
   const HashedKey hashed{key};
   void* const version = versions_.Allocate(sizeof(Version), value);
   size_t added = sizeof(Version) + value.size();
   MutexLock lock(mu_);
+  if (Lookahead::current != nullptr) Prefetch(*Lookahead::current);
   const auto make_row = [&](const auto& insert) {
-    insert(HashedRow{hashed.hash,
-                     new (rows_.Allocate(sizeof(Row), key)) Row{nullptr, nullptr, key.size()}});
+    insert(HashedRow{hashed.hash, new (rows_.Allocate(sizeof(Row), key))
+                                      Row{nullptr, nullptr, static_cast<uint32_t>(key.size()), 0}});
   };
   Row* const row = by_key_.lazy_emplace(hashed, make_row)->row;
   const Version* const older = row->newest.load(std::memory_order_relaxed);
@@ -133,7 +181,11 @@ void Memtable::Add(uint64_t trailer, std::string_view key, std::string_view valu
   if (older == nullptr) {
     unsorted_.push_back(row);
     added += sizeof(Row) + key.size();
+  } else {
+    added_on_this_thread.bytes += key.size() + row->newest_value_bytes;
+    added_on_this_thread.sequence = trailer >> 8;
   }
+  row->newest_value_bytes = static_cast<uint32_t>(value.size());
   row->newest.store(new (version) Version{older, trailer, value.size()}, std::memory_order_release);
   bytes_.store(bytes() + added, std::memory_order_relaxed);
 }
@@ -141,6 +193,8 @@ void Memtable::Add(uint64_t trailer, std::string_view key, std::string_view valu
 const Memtable::Version* Memtable::Find(std::string_view key, uint64_t as_of) const {
   const HashedKey hashed{key};
   mu_.Lock();
+  // This overlaps the two cache misses of a lookup.
+  by_key_.prefetch(hashed);
   const auto found = by_key_.find(hashed);
   const Row* const row = found == by_key_.end() ? nullptr : found->row;
   mu_.Unlock();
@@ -148,7 +202,11 @@ const Memtable::Version* Memtable::Find(std::string_view key, uint64_t as_of) co
 }
 
 std::unique_ptr<leveldb::Iterator> Memtable::NewIterator(std::optional<uint64_t> as_of) {
-  return std::make_unique<Iterator>(*this, as_of);
+  return std::make_unique<Iterator>(*this, as_of, as_of.value_or(0));
+}
+
+std::unique_ptr<leveldb::Iterator> Memtable::NewFlushIterator(uint64_t replaced_upto) {
+  return std::make_unique<Iterator>(*this, std::nullopt, replaced_upto);
 }
 
 std::pair<const Memtable::Row*, const Memtable::Row*> Memtable::RowsAround(
@@ -177,9 +235,14 @@ bool Memtable::SortNewRows() {
     if (!MemoryOnly::TakeSteps(unsorted_.size())) return false;
     rows.swap(unsorted_);
   }
-  std::sort(rows.begin(), rows.end(), KeyOrder());
+  std::vector<std::pair<uint64_t, Row*>> ordered;
+  ordered.reserve(rows.size());
+  for (Row* const row : std::exchange(rows, {})) ordered.emplace_back(0, row);
+  SortByKey<Row>(ordered, 0);
   auto behind = sorted_.end();
-  for (Row* const row : rows) {
+  for (size_t i = 0; i < ordered.size(); ++i) {
+    if (i + 8 < ordered.size()) __builtin_prefetch(ordered[i + 8].second);
+    Row* const row = ordered[i].second;
     const auto place = sorted_.insert(behind, row);
     behind = std::next(place);
     // Iterators follow these links without a lock, so the new row's own comes first.

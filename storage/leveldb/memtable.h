@@ -11,6 +11,7 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string_view>
 #include <utility>
 #include <vector>
@@ -20,6 +21,8 @@
 #include "absl/functional/function_ref.h"
 #include "base/mutex.h"
 #include "leveldb/iterator.h"
+#include "storage/engine.h"
+#include "storage/leveldb/leveldb_durability.h"
 
 namespace flotilla::storage {
 
@@ -40,23 +43,42 @@ class Memtable {
   };
 
   // LevelDB does not say what it wants an iterator for. While one of these lives, the iterators
-  // that it makes on this thread get their argument from `as_of`.
+  // that it makes on this thread come from `open`.
   class Scope {
    public:
-    using AsOf = absl::FunctionRef<std::optional<uint64_t>()>;
-    explicit Scope(AsOf as_of) : as_of_(as_of), outer_(std::exchange(innermost, this)) {}
+    using Open = absl::FunctionRef<std::unique_ptr<leveldb::Iterator>(Memtable*)>;
+    explicit Scope(Open open) : open_(open), outer_(std::exchange(innermost, this)) {}
     ~Scope() { innermost = outer_; }
     Scope(const Scope&) = delete;
     Scope& operator=(const Scope&) = delete;
 
-    static std::optional<uint64_t> Current() {
-      return innermost == nullptr ? std::nullopt : innermost->as_of_();
+    static std::unique_ptr<leveldb::Iterator> NewIterator(Memtable& table) {
+      return innermost == nullptr ? table.NewIterator(std::nullopt) : innermost->open_(&table);
     }
 
    private:
     static inline thread_local Scope* innermost = nullptr;
-    const AsOf as_of_;
+    const Open open_;
     Scope* const outer_;
+  };
+
+  // What Add has done on this thread since the writer cleared this. LevelDB's Write does not say.
+  static inline thread_local Replacements added_on_this_thread;
+
+  // Names the rows that this thread is about to add. LevelDB passes them one by one, which would
+  // make each wait for its own cache misses. It is only a hint.
+  class Lookahead {
+   public:
+    explicit Lookahead(const WriteBatch& batch) : rows_(batch.operations()) { current = this; }
+    ~Lookahead() { current = nullptr; }
+    Lookahead(const Lookahead&) = delete;
+    Lookahead& operator=(const Lookahead&) = delete;
+
+   private:
+    friend class Memtable;
+    static inline thread_local Lookahead* current = nullptr;
+    const std::span<const WriteBatch::Operation> rows_;
+    size_t added_ = 0;
   };
 
   // Sequence numbers must rise.
@@ -65,6 +87,8 @@ class Memtable {
   const Version* Find(std::string_view key, uint64_t as_of) const;
   // Its keys end with their trailers. With `as_of`, it has only the versions that Find returns.
   std::unique_ptr<leveldb::Iterator> NewIterator(std::optional<uint64_t> as_of);
+  // Leaves out the versions that were replaced up to that sequence number. It only moves forward.
+  std::unique_ptr<leveldb::Iterator> NewFlushIterator(uint64_t replaced_upto);
   // The size of the rows and versions, without the indexes.
   size_t bytes() const { return bytes_.load(std::memory_order_relaxed); }
 
@@ -75,7 +99,8 @@ class Memtable {
   struct Row {
     std::atomic<const Version*> newest;
     std::atomic<Row*> next;  // among the sorted rows
-    size_t key_bytes;
+    uint32_t key_bytes;
+    uint32_t newest_value_bytes;  // spares Add a miss of the processor's cache
 
     std::string_view key() const { return {reinterpret_cast<const char*>(this + 1), key_bytes}; }
     const Version* AsOf(uint64_t sequence) const;
@@ -98,6 +123,9 @@ class Memtable {
     Row* row;
     std::string_view key() const { return row->key(); }
   };
+  struct OnlyHash {
+    size_t hash;
+  };
   struct StoredHash {
     using is_transparent = void;
     size_t operator()(const auto& one) const { return one.hash; }
@@ -107,6 +135,8 @@ class Memtable {
     bool operator()(const auto& a, const auto& b) const {
       return a.hash == b.hash && a.key() == b.key();
     }
+    // This finds the probable row of a key without reading it.
+    bool operator()(const HashedRow& a, OnlyHash b) const { return a.hash == b.hash; }
   };
   struct KeyOrder {
     using is_transparent = void;
@@ -118,6 +148,7 @@ class Memtable {
   // Returns the last row before `key` and the first from it on; nullopt stands behind all keys.
   // Both are null if MemoryOnly does not allow the work.
   std::pair<const Row*, const Row*> RowsAround(std::optional<std::string_view> key);
+  void Prefetch(Lookahead& ahead) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   bool SortNewRows() ABSL_EXCLUSIVE_LOCKS_REQUIRED(order_mu_);
 
   mutable Mutex mu_;

@@ -5,6 +5,7 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <thread>
 #include <utility>
@@ -64,6 +65,25 @@ TEST(MemtableTest, IteratorsAndGetsMatchASortedMap) {
     }
     ASSERT_EQ(rows->Valid(), expected != visible.end());
   }
+}
+
+TEST(MemtableTest, SortsManyKeysWithCommonPrefixesAndZeroBytes) {
+  Random random(1);
+  Memtable table;
+  std::set<std::string> keys;
+  for (uint64_t row = 1; row <= 20'000; ++row) {
+    std::string key(random.Below(90), '\0');
+    for (uint64_t n = random.Below(12); n > 0; --n) key += random.Pick<char>({'\0', 'a', '\xff'});
+    table.Add(row << 8 | 1, *keys.insert(key).first, "");
+  }
+  const auto rows = table.NewIterator(20'000);
+  rows->SeekToFirst();
+  for (const std::string& key : keys) {
+    ASSERT_TRUE(rows->Valid());
+    ASSERT_EQ(std::string(rows->key().data(), rows->key().size() - 8), key);
+    rows->Next();
+  }
+  EXPECT_FALSE(rows->Valid());
 }
 
 TEST(MemtableTest, ReadersThatSortBesideAWriterMissNoRow) {
