@@ -37,6 +37,25 @@ Reply Type(const Request& request) {
   return "+" + std::string(RedisName(item->type())) + "\r\n";
 }
 
+// The head of a collection has its size, so SAMPLES is checked but not needed.
+Reply MemoryUsage(const Request& request) {
+  constexpr uint64_t kRowOverheadBytes = 32;
+  const Words& words = request.words;
+  if (!Is(words[1], "usage"))
+    return Error("ERR unknown subcommand '" + words[1].substr(0, 128) + "'. Try MEMORY HELP.");
+  if (words.size() < 3) return WrongArity("memory|usage");
+  for (size_t i = 3; i < words.size(); i += 2) {
+    if (!Is(words[i], "samples") || i + 1 == words.size()) return kSyntaxError;
+    const std::optional<int64_t> samples = ParseDecimal(words[i + 1]);
+    if (!samples.has_value()) return kNotAnInteger;
+    if (*samples < 0) return kSyntaxError;
+  }
+  const std::optional<Item> item = request.store.Find(words[2]);
+  if (!item.has_value()) return Null(request.resp3);
+  return Count(kRowOverheadBytes + words[2].size() + item->value.size() +
+               item->collection.value_or(CollectionHead()).bytes);
+}
+
 Reply Rename(const Request& request) {
   std::optional<Item> item = request.store.Find(request.key());
   if (!item.has_value()) return Error("ERR no such key");
@@ -174,6 +193,7 @@ constexpr Command kKeyCommands[] = {
     {"exists", -2, Exists, kDivides, Keys::kAll},
     {"touch", -2, Exists, kDivides, Keys::kAll},
     {"type", 2, Type},
+    {"memory", -2, MemoryUsage, kSinceVersion4, Keys::kSecond},
     {"rename", 3, Rename, kGrows, Keys::kAll},
     {"renamenx", 3, Rename, kGrows, Keys::kAll},
     {"copy", -3, CopyKey, kGrows | kSinceVersion4, Keys::kCopy},

@@ -1,4 +1,5 @@
 // Commands that list the commands. Cluster clients learn from them where the keys are.
+#include <algorithm>
 #include <map>
 
 #include "absl/strings/ascii.h"
@@ -145,17 +146,18 @@ Reply GetKeys(Client& /*client*/, const Words& words) {
 Reply Help(Client& /*client*/, const Words& words) {
   Reply lines =
       absl::StrCat("+", absl::AsciiStrToUpper(words[0]), " <subcommand> takes these:\r\n");
-  size_t count = 1;
+  // These subcommands run in a shard, and are in no table.
+  if (words[0] == "xinfo") lines += "+STREAM\r\n+GROUPS\r\n";
+  if (words[0] == "memory") lines += "+USAGE\r\n";
   for (const auto table : AllNodeCommands()) {
     for (const NodeCommand& command : table) {
       if (!command.name.starts_with(words[0] + '|')) continue;
       absl::StrAppend(&lines, "+",
                       absl::AsciiStrToUpper(std::string(command.name.substr(words[0].size() + 1))),
                       "\r\n");
-      ++count;
     }
   }
-  return ArrayHead(count) + lines;
+  return ArrayHead(std::ranges::count(lines, '\n')) + lines;
 }
 
 constexpr NodeCommand kListingCommands[] = {
@@ -165,6 +167,7 @@ constexpr NodeCommand kListingCommands[] = {
     {"client|help", 2, Help},         {"cluster|help", 2, Help},
     {"config|help", 2, Help},         {"function|help", 2, Help},
     {"script|help", 2, Help},         {"pubsub|help", 2, Help},
+    {"xinfo|help", 2, Help},          {"memory|help", 2, Help},
 };
 
 }  // namespace

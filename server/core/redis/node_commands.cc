@@ -26,6 +26,11 @@ Reply UnknownCommand(const Words& words) {
                             "', with args beginning with: ", arguments));
 }
 
+// HELP has no key, unlike the other subcommands of XINFO and MEMORY.
+bool AsksForHelp(const kv::redis::Command& command, const Words& words) {
+  return command.keys == kv::redis::Keys::kSecond && words.size() > 1 && Is(words[1], "help");
+}
+
 Lookup LookUpOnNode(const std::string& name, const Words& words) {
   const std::string prefix = name + '|';
   const NodeCommand* found = nullptr;
@@ -60,7 +65,7 @@ std::array<std::span<const NodeCommand>, 8> AllNodeCommands() {
 Lookup LookUp(Words& words) {
   std::string name = absl::AsciiStrToLower(words[0]);
   Lookup found{.on_keys = kv::redis::FindCommand(name)};
-  if (found.on_keys == nullptr) {
+  if (found.on_keys == nullptr || AsksForHelp(*found.on_keys, words)) {
     found = LookUpOnNode(name, words);
   } else if (!found.on_keys->Takes(words.size())) {
     found = {.error = WrongArity(name)};
@@ -69,11 +74,18 @@ Lookup LookUp(Words& words) {
   return found;
 }
 
-Reply WithinBudget(const Client& client, Reply reply, bool writes) {
-  if (reply.size() <= kSmallReplyBytes || client.service.gateway.budget().free() > 0) return reply;
+bool FitsBudget(const Client& client, const Reply& reply) {
+  return reply.size() <= kSmallReplyBytes || client.service.gateway.budget().free() > 0;
+}
+
+Reply OverBudget(bool has_written) {
   node::Error error = node::Overloaded("too many bytes of answers wait to be read");
-  error.outcome = writes ? node::Outcome::kUnknown : node::Outcome::kNotApplied;
+  error.outcome = has_written ? node::Outcome::kUnknown : node::Outcome::kNotApplied;
   return ToReply(error);
+}
+
+Reply WithinBudget(const Client& client, Reply reply, bool writes) {
+  return FitsBudget(client, reply) ? std::move(reply) : OverBudget(writes);
 }
 
 Reply Ok(Client& /*client*/, const Words& /*words*/) { return kOk; }

@@ -319,7 +319,8 @@ class Evaluation::Run final : private kv::redis::CopySource {
     }
     const bool is_for_slots = effects_.is_too_large() && effects_.has_rewritten();
     return Discarded(
-        absl::StrCat(what, "; nothing was written", is_for_slots ? kHashTagAdvice : ""));
+        absl::StrCat(what, "; nothing was written",
+                     is_for_slots ? kHashTagAdvice : "; divide the work among several calls"));
   }
 
   static constexpr const char* kReadOnly =

@@ -48,6 +48,21 @@ def test_the_manual_lists_every_command(wire: Wire) -> None:
     assert "HSET" in known and known <= named
 
 
+def test_help_names_the_subcommands_that_take_a_key(wire: Wire) -> None:
+    assert wire("xinfo", "HELP").endswith(b"+STREAM\r\n+GROUPS\r\n+HELP\r\n")
+    assert wire.transaction(["memory", "help"]).endswith(b"+USAGE\r\n+HELP\r\n")
+
+
+@pytest.mark.parametrize("write", ["append k {}", "hset k {} v", "rpush k {}", "sadd k {}",
+                                   "zadd k 1 {}", "xadd k * f {}"])
+def test_memory_usage_follows_the_size_of_a_key(wire: Wire, write: str) -> None:
+    for first, end in (0, 2), (2, 500):
+        wire.pipeline([list(write.format(f"{n:0100}").split()) for n in range(first, end)])
+        usage = wire("memory", "usage", "k")
+        assert 100 * end < int(usage[1:]) < 300 * end
+        assert wire("eval_ro", "return redis.call('MEMORY', 'USAGE', 'k')", 0) == usage
+
+
 def test_both_ports_see_the_same_keys(wire: Wire, served: Served) -> None:
     assert wire("set", "n", 1) == OK
     assert served[0].run("flotilla incr n").stdout == "2\n"

@@ -290,6 +290,9 @@ def test_arguments_of_server_commands_are_checked_as_in_redis(ports: list[int]) 
             client list id; function flush x; function flush ASYNC; function flush sync x;
             config set zset-max-listpack-entries 128 list-compress-depth 0;
             config set a b c; config resetstat x; config get; info nothing; flushall x; dbsize x;
+            memory; memory x; memory x y; memory usage; memory USAGE absent SAMPLES 0;
+            memory usage a x; memory usage a samples; memory usage a samples x;
+            memory usage a samples -1; memory help x; xinfo help x;
             select x; wait x 0; wait 0 x; wait 0 -1; hello x; hello 2 x; hello 2 setname;
             hello 2 auth a; hello 4 auth a b; auth a b c; ping a b; time x; reset x""".split(";"):
         assert ours(*line.split()) == theirs(*line.split()), line

@@ -106,6 +106,12 @@ def test_a_limit_discards_the_writes_of_that_script_alone(wires: list[Wire], res
     assert [reply[:4] for reply in replies] == [b":1\r\n", b"-ERR", b":2\r\n"]
 
 
+def test_a_script_with_too_many_keys_is_told_what_to_do(wires: list[Wire]) -> None:
+    script = "local keys = {} for i = 1, 4097 do keys[i] = i end redis.call('del', unpack(keys))"
+    assert wires[0]("eval", script, 0).endswith(
+        b"more than 4096 keys; nothing was written; divide the work among several calls\r\n")
+
+
 @pytest.mark.parametrize("command", ["scan 0", "select 1", "flushall", "multi", "eval return 0"])
 def test_a_script_cannot_call_every_command(wires: list[Wire], command: str) -> None:
     assert wires[0]("eval", CALL, 0, *command.split()).startswith(b"-ERR")

@@ -62,7 +62,7 @@ constexpr std::string_view kWritePatterns[] = {
 };
 constexpr std::string_view kReadPatterns[] = {
     "get K",
-    "get|strlen|type A",
+    "get|strlen|type|memory,usage A",
     "mget A |A |A",
     "getrange|substr K I I",
     "exists|touch A |A |A",

@@ -165,7 +165,7 @@ constexpr std::pair<std::string_view, char> kKeylessCommands[] = {
     {"client,getname|client,info|client,list|script,load,--", '$'},
     {"cluster,slots|cluster,shards|time|role|config,get,*|script,exists,0", '*'},
     {"command |info,get|list|getkeys,get,A", '*'},
-    {"command|client|cluster|config|function|script help", '*'},
+    {"command|client|cluster|config|function|script|xinfo|memory help", '*'},
     {"script kill", 0},
 };
 

@@ -226,6 +226,14 @@ std::string OnType(const Asked& asked) {
   return absl::StrFormat("+%s\r\n", kNames[static_cast<size_t>(asked.Find()->fields.type)]);
 }
 
+// The reply is an estimate, so the model knows only a lower bound.
+std::string OnMemoryUsage(const Asked& asked) {
+  const ModelKey* const key = asked.run.Find(asked.words[2]);
+  if (key == nullptr) return asked.Nil();
+  const int64_t least = key->is_collection() ? 1 : std::ssize(key->value) + 1;
+  return Int(std::max(least, RespInteger(asked.seen).value_or(0)));
+}
+
 void CopyToTarget(const Asked& asked) {
   const std::string& target = asked.words[2];
   const ModelKey& source = *asked.Find();
@@ -395,6 +403,7 @@ std::vector<ModelCommand> StringAndHashModels() {
       {{"del", "unlink"}, OnCountKeys, kRemoves, {}, kAll},
       {{"exists", "touch"}, OnCountKeys, kReads, {}, kAll},
       {{"type"}, OnType},
+      {{"memory"}, OnMemoryUsage, kReads, {}, kAllButFirst},
       {{"rename", "renamenx"}, OnRename, kWrites, {}, kAll},
       {{"copy"}, OnCopy, kStores, {}, kFirstTwo},
       {{"expire", "pexpire", "expireat", "pexpireat"}, OnExpire, kWrites},
