@@ -189,10 +189,14 @@ void BlockedClients::OnPopped(Waiter& waiter, size_t key, Reply reply) {
     return waiter.is_blocked || !waiter.replies.empty() ? TryNextKey(waiter) : Check(waiter);
   }
   std::optional<Words> push;
-  if (waiter.client.has_hung_up) push = waiter.command.PushBack(reply);
-  if (!push.has_value()) return Finish(waiter, std::move(reply));
-  RunWrite(waiter.client, *std::move(push),
-           lifetime_.Guard([this, &waiter](const Reply&) { Finish(waiter, ""); }));
+  Client& client = waiter.client;
+  if (client.has_hung_up || !FitsBudget(client, reply)) push = waiter.command.PushBack(reply);
+  // A move needs no push, because its element is safe in the destination.
+  if (!push.has_value())
+    return Finish(waiter, WithinBudget(client, std::move(reply), /*writes=*/true));
+  RunWrite(client, *std::move(push), lifetime_.Guard([this, &waiter](const Reply& pushed) {
+    Finish(waiter, waiter.client.has_hung_up ? "" : OverBudget(/*has_written=*/IsError(pushed)));
+  }));
 }
 
 void BlockedClients::Wait(Waiter& waiter) {
@@ -220,10 +224,13 @@ void BlockedClients::Finish(Waiter& waiter, Reply reply) {
     if (queue->IsUnused() && !queue->has_backlog) queues_.erase(queues_.find(*queue->id));
   }
   waiter.client.quits |= reply.empty();
+  finished_.Take(reply.size());
   // The connection's next command may block too, and must not find the queues half changed.
-  gateway_.executor().Post([done = std::move(waiter.done), reply = std::move(reply)]() mutable {
-    done(std::move(reply));
-  });
+  gateway_.executor().Post(
+      [this, done = std::move(waiter.done), reply = std::move(reply)]() mutable {
+        finished_.Release(reply.size());
+        done(std::move(reply));
+      });
   waiters_.erase(waiter.client.id);
 }
 

@@ -1,4 +1,5 @@
 // What blocked clients send to a shard, and what happens while a pop is under way.
+#include <algorithm>
 #include <memory>
 #include <string>
 #include <utility>
@@ -117,6 +118,25 @@ TEST_F(BlockedClientsTest, ElementsGoBackIfTheClientLeavesDuringThePop) {
     world_.RunFor(100ms);
     EXPECT_EQ(writes_, 2) << line;
     EXPECT_EQ(Ask(read), before) << line;
+  }
+}
+
+TEST_F(BlockedClientsTest, UnreadRepliesStayWithinTheBudgetAndLoseNoElement) {
+  const std::string element(30'000, 'x');
+  AnswerAccount others(gateway_.budget());
+  others.Take(gateway_.budget().free() - 4 * element.size());
+  for (const std::string line : {"blpop q 0", "blmove q q left right 0"}) {
+    Ask("del q");
+    for (int i = 0; i < 20; ++i) Ask("rpush q " + element);
+    std::vector<Connection> workers(20);
+    for (Connection& worker : workers) worker = Send(line, 0ms);
+    world_.RunFor(1s);
+    const bool moves = line.starts_with("blmove");
+    const auto refused = std::ranges::count_if(workers, [moves](const Connection& worker) {
+      return worker->output().starts_with(moves ? "-UNKNOWN" : "-TRYAGAIN");
+    });
+    EXPECT_EQ(refused, 20 - 4) << line;
+    EXPECT_EQ(Ask("llen q"), Count(moves ? 20 : refused)) << line;
   }
 }
 
