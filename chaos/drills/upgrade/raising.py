@@ -5,6 +5,7 @@ import json
 from chaos.clusters import addresses, processes
 from chaos.clusters.node import loopback_node
 from chaos.drills.stage import require
+from chaos.drills.upgrade import newer_redis
 from chaos.drills.upgrade.fleet import FLAGS, Fleet
 from chaos.drills.upgrade.release import NEWEST_VERSION
 
@@ -31,6 +32,8 @@ def try_redis_of_version_3(fleet: Fleet, number: int) -> list[str]:
 
 def require_version_kept(fleet: Fleet) -> None:
     require_gauges(fleet, fleet.released.version)
+    if fleet.released.version == 3:
+        newer_redis.require_version_4_refused(fleet)
     if fleet.released.version == 2:
         script, transaction = try_redis_of_version_3(fleet, min(fleet.upgraded))
         require(COMMAND in script and "-CROSSSLOT" in transaction, (script, transaction))
@@ -90,6 +93,7 @@ def raise_version(fleet: Fleet) -> None:
                     for number in fleet.nodes for line in fleet.events(number, "data/audit.jsonl")),
         "the audit log tells of the upgrade", 20)
     fleet.say(f"the cluster is at version {NEWEST_VERSION}")
+    newer_redis.require_version_4_served(fleet)
 
 
 def require_folder_refused(fleet: Fleet, number: int) -> None:
