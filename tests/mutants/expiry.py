@@ -67,6 +67,8 @@ MUTANTS = [
     mutant("renamed_hash_has_no_owner_row", "A renamed hash gets no new owner row.",
            KEY_ROWS, "row.is_collection() && hash != old_hash",
            "row.is_collection() && hash != old_hash && hash + 1 == row.version", WRONG + LEFT),
+    mutant("emptied_hash_keeps_its_owner_row", "The owner row outlasts a hash's last field.",
+           KEY_ROWS, "kept_hash != 0 && expiry_.has_owner_rows", "false", LEFT),
     mutant("earlier_deadline_is_overlooked", "A shard waits for the deadline that was set first.",
            KEY_ROWS, "expiry_.NoteDue(due);", "if (!expiry_.HasDeadlines()) expiry_.NoteDue(due);",
            LATE + LEFT),

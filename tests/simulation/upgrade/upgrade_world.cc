@@ -112,9 +112,12 @@ void UpgradeWorld::OnRows(ShardId shard, const storage::WriteBatch& batch,
   judge_.OnRows(batch);
   requests_.OnRows(batch);
   if (const auto applied = kv::LoadApplied(state, shard); applied.ok()) {
+    const auto was_hash = [this](uint64_t) {
+      return judge_.Permitted() < kv::kVersionWithCollections;
+    };
     // The rows of deadlines and hashes change their form while a search is under way.
     const std::string misfit =
-        applied->expiry.passes_left == 1 ? store::AuditRows(state, shard) : "";
+        applied->expiry.passes_left == 1 ? store::AuditRows(state, shard, was_hash) : "";
     if (!misfit.empty()) run_.record.Fail("rows: shard " + ToString(shard) + " has " + misfit);
   }
   if (run_.options.clients == 0) return;

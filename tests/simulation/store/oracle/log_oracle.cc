@@ -1,12 +1,29 @@
 #include "tests/simulation/store/oracle/log_oracle.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "kv/metadata/metadata.h"
 #include "kv/rows/history_rows.h"
+#include "kv/rows/rows.h"
 #include "tests/simulation/store/oracle/row_audit.h"
 
 namespace flotilla::simulation::store {
+
+namespace {
+
+void NoteHashes(const ReplayedStep& step, std::set<uint64_t>& hashes) {
+  for (const auto& [key, row] : step.rows) {
+    if (key < kv::AllDataRowsBegin() || key >= kv::AllDataRowsEnd() || !row.after.has_value())
+      continue;
+    const absl::StatusOr<kv::DataRow> data = kv::DecodeDataRow(*row.after);
+    if (!data.ok() || !data->is_collection()) continue;
+    const auto head = kv::DecodeCollectionHead(data->value).value_or(kv::redis::CollectionHead());
+    if (head.type == kv::ValueType::kHash) hashes.insert(head.id);
+  }
+}
+
+}  // namespace
 
 void LogOracle::OnNewest(ShardId id, const storage::WriteBatch& batch,
                          const storage::StateReader& state) {
@@ -26,13 +43,14 @@ void LogOracle::OnNewest(ShardId id, const storage::WriteBatch& batch,
       txns_.OnStep(step);
       if (!run_.record.failed()) keys_.OnStep(step);
       CheckLosses(step, shard.ages);
+      NoteHashes(step, shard.hashes);
     });
     const kv::AppliedState& now = shard.replay.applied();
     keys_.OnClock(now, now.expiry.clock_ms);
     if (!now.StandsAtSplit()) continue;
     const ShardId child = now.last_split->child.shard;
-    const auto made =
-        shards_.emplace(child, Shard{ShardReplay(shard.replay.state(), child), shard.ages}).first;
+    Shard copy{ShardReplay(shard.replay.state(), child), shard.ages, shard.hashes};
+    const auto made = shards_.emplace(child, std::move(copy)).first;
     keys_.OnClock(made->second.replay.applied(), now.expiry.clock_ms);
   }
   for (const auto& [key, value] : batch.operations()) {
@@ -79,7 +97,8 @@ bool LogOracle::AwaitsFirstTick() const {
 
 void LogOracle::Audit() {
   for (const auto& [id, shard] : shards_) {
-    const std::string misfit = AuditRows(shard.replay.state(), id);
+    const auto was_hash = [&hashes = shard.hashes](uint64_t one) { return hashes.contains(one); };
+    const std::string misfit = AuditRows(shard.replay.state(), id, was_hash);
     if (!misfit.empty()) run_.record.Fail("rows: shard " + ToString(id) + " has " + misfit);
   }
 }

@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <map>
+#include <set>
 #include <string>
 #include <string_view>
 
@@ -44,6 +45,7 @@ class LogOracle {
   struct Shard {
     ShardReplay replay;
     Ages ages;
+    std::set<uint64_t> hashes;  // the ids of all that it has had
   };
 
   void CheckLosses(const ReplayedStep& step, Ages& ages);

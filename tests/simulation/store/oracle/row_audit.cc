@@ -18,7 +18,8 @@ namespace {
 
 class RowAudit {
  public:
-  explicit RowAudit(const kv::AppliedState& applied) : applied_(applied) {}
+  RowAudit(const kv::AppliedState& applied, absl::FunctionRef<bool(uint64_t)> was_hash)
+      : applied_(applied), was_hash_(was_hash) {}
 
   // Takes the rows in their order. Each of these returns the misfit, or null.
   const char* Take(std::string_view key, std::string_view value) {
@@ -120,8 +121,8 @@ class RowAudit {
     const auto found = hashes_.find(id);
     if (found == hashes_.end()) {
       has_leftovers_ = true;
-      fields_.erase(id);
-      return nullptr;
+      // A small tree is stored in its key's row alone.
+      return fields_.erase(id) == 0 && was_hash_(id) ? "an owner row without fields" : nullptr;
     }
     found->second.has_owner_row = true;
     return found->second.key == value ? nullptr : "an owner row that names another key";
@@ -162,6 +163,7 @@ class RowAudit {
   }
 
   const kv::AppliedState& applied_;
+  const absl::FunctionRef<bool(uint64_t)> was_hash_;
   const std::string data_end_ = kv::AllDataRowsEnd();
   const std::string deadlines_begin_ = kv::DeadlineRowKey({});
   const std::string deadlines_end_ = kv::DeadlineRowsEnd();
@@ -183,11 +185,12 @@ class RowAudit {
 
 }  // namespace
 
-std::string AuditRows(const storage::StateReader& state, ShardId shard) {
+std::string AuditRows(const storage::StateReader& state, ShardId shard,
+                      absl::FunctionRef<bool(uint64_t id)> was_hash) {
   const absl::StatusOr<kv::AppliedState> applied = kv::LoadApplied(state, shard);
   // The draft of a split's child still holds its parent's state.
   if (!applied.ok()) return "";
-  RowAudit audit(*applied);
+  RowAudit audit(*applied, was_hash);
   const auto rows = state.NewIterator();
   for (rows->Seek(kv::AllDataRowsBegin()); rows->Valid(); rows->Next()) {
     if (const char* const misfit = audit.Take(rows->key(), rows->value())) return misfit;
