@@ -7,6 +7,7 @@
 #include "base/status_macros.h"
 #include "storage/durable_dir.h"
 #include "storage/format_kinds.h"
+#include "storage/leveldb/leveldb_layouts.h"
 #include "storage/leveldb/leveldb_recovery.h"
 #include "storage/leveldb/leveldb_status.h"
 
@@ -53,13 +54,13 @@ const std::string& TopKey() {
 }
 
 const leveldb::Snapshot* LevelDBDatabase::TakeSnapshot() const {
-  env->CountSnapshots(1);
+  env->BeforeSnapshot();
   return db->GetSnapshot();
 }
 
 void LevelDBDatabase::Release(const leveldb::Snapshot* snapshot) const {
+  env->SnapshotReleased(SequenceOf(snapshot));
   db->ReleaseSnapshot(snapshot);
-  env->CountSnapshots(-1);
 }
 
 // LevelDB waits for its background job when it is deleted.

@@ -1,5 +1,7 @@
 #include "storage/leveldb/leveldb_durability.h"
 
+#include <algorithm>
+
 #include "base/check.h"
 
 namespace flotilla::storage {
@@ -11,10 +13,12 @@ void LevelDBDurability::Opened(LogIndex index) {
   for (auto& [number, point] : noted_) point = durable_;
 }
 
-void LevelDBDurability::BatchReturned(LogIndex index, uint64_t bytes) {
+void LevelDBDurability::BatchReturned(LogIndex index, uint64_t bytes, Replacements replaced) {
   FLOTILLA_CHECK_GE(index, written_.index);
   ++written_.batches;
   written_.bytes += bytes;
+  written_.replaced.bytes += replaced.bytes;
+  written_.replaced.sequence = std::max(written_.replaced.sequence, replaced.sequence);
   written_.index = index;
 }
 

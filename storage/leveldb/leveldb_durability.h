@@ -18,12 +18,21 @@
 
 namespace flotilla::storage {
 
+// The versions of rows that newer ones have replaced within their own memtable.
+struct Replacements {
+  uint64_t bytes = 0;
+  uint64_t sequence = 0;  // of the last version that replaced one
+
+  friend bool operator==(const Replacements&, const Replacements&) = default;
+};
+
 // How many batches, and bytes in them, since the database was opened, and which applied index the
 // last batch set. Batches are counted because several may carry the same index.
 struct WrittenPoint {
   uint64_t batches = 0;
   uint64_t bytes = 0;
   LogIndex index;
+  Replacements replaced{};
 
   friend bool operator==(const WrittenPoint&, const WrittenPoint&) = default;
 };
@@ -34,7 +43,7 @@ class LevelDBDurability {
   void Opened(LogIndex index);
 
   // A batch was written: LevelDB's Write has returned.
-  void BatchReturned(LogIndex index, uint64_t bytes);
+  void BatchReturned(LogIndex index, uint64_t bytes, Replacements replaced = {});
 
   void LogCreated(uint64_t number);
   // Returns the new durable point when the removal proves more than was known.

@@ -86,8 +86,8 @@ class LevelDBEngine : public Engine {
   // kResourceExhausted when the disk is nearly full and memory as well. Asks the disk now and then
   // only.
   absl::Status CheckSpace(size_t batch_bytes);
-  // The space stays reserved until all of `known` is durable, or the engine is destroyed.
-  absl::Status ReserveSpaceToFlush(const LevelDBDurability& known);
+  // The space stays reserved until all writes so far are durable, or the engine is destroyed.
+  absl::Status ReserveSpaceToFlush(const LevelDBEnv& env);
   absl::Status CheckFlushFits(uint64_t unflushed_bytes, uint64_t free_bytes) const;
   // kResourceExhausted while a compaction would only run out of space again.
   absl::Status CheckSpaceToCompact() const;

@@ -128,7 +128,7 @@ void LevelDBEngine::CompactSkippedRows() {
 }
 
 bool LevelDBEngine::FlushBeforeCompaction(LevelDBDatabase& open) {
-  if (!ReserveSpaceToFlush(open.env->durability()).ok()) return false;
+  if (!ReserveSpaceToFlush(*open.env).ok()) return false;
   // The deletions go first, so that a compaction that was put off has less to write.
   if (!FlushNewDeletions(open)) WriteNow(open, nullptr).IgnoreError();
   FlushAndWait(open);
@@ -186,7 +186,7 @@ absl::StatusOr<bool> LevelDBEngine::TouchTablesWithGarbage(LevelDBDatabase& open
   }
   if (keys.empty()) return false;
   FLOTILLA_RETURN_IF_ERROR(CheckSpaceToCompact());
-  FLOTILLA_RETURN_IF_ERROR(ReserveSpaceToFlush(open.env->durability()));
+  FLOTILLA_RETURN_IF_ERROR(ReserveSpaceToFlush(*open.env));
   for (const std::string& key : keys) FLOTILLA_RETURN_IF_ERROR(Touch(open, key));
   return true;
 }
@@ -214,7 +214,7 @@ bool LevelDBEngine::FlushNewDeletions(LevelDBDatabase& open) {
   if (known.durable().index < last) {
     // The writer may add one more file meanwhile.
     const int files = open.Level0Files() + (known.flushing() ? 1 : 0);
-    if (files + 1 >= kLevel0StopFiles || !ReserveSpaceToFlush(known).ok()) return false;
+    if (files + 1 >= kLevel0StopFiles || !ReserveSpaceToFlush(*open.env).ok()) return false;
     const leveldb::Status written = open.db->Write(leveldb::WriteOptions(), nullptr);
     open.pool.Settle();
     // Without a new log, a batch of the writer has absorbed the request.

@@ -43,9 +43,32 @@ void LevelDBEnv::Opened(LogIndex index) {
   durability_.Opened(index);
 }
 
-void LevelDBEnv::BatchReturned(LogIndex index, uint64_t bytes) {
+void LevelDBEnv::BatchReturned(LogIndex index, uint64_t bytes, Replacements replaced) {
   MutexLock lock(mu_);
-  durability_.BatchReturned(index, bytes);
+  durability_.BatchReturned(index, bytes, replaced);
+}
+
+void LevelDBEnv::BeforeSnapshot() {
+  MutexLock lock(mu_);
+  snapshots_.push_back(durability_.written().replaced);
+}
+
+// This may remove the record of a later snapshot. That one inherits an older record, which is safe.
+void LevelDBEnv::SnapshotReleased(uint64_t sequence) {
+  MutexLock lock(mu_);
+  const auto later = std::ranges::upper_bound(snapshots_, sequence, {}, &Replacements::sequence);
+  FLOTILLA_CHECK(later != snapshots_.begin());
+  snapshots_.erase(later - 1);
+}
+
+uint64_t LevelDBEnv::BytesToFlush() const {
+  MutexLock lock(mu_);
+  const WrittenPoint written = durability_.written();
+  const WrittenPoint durable = durability_.durable();
+  const uint64_t replaced = (snapshots_.empty() ? written.replaced : snapshots_.front()).bytes;
+  const uint64_t left_out = replaced - std::min(replaced, durable.replaced.bytes);
+  const uint64_t unflushed = written.bytes - durable.bytes;
+  return unflushed - std::min(unflushed, left_out);
 }
 
 LevelDBDurability LevelDBEnv::durability() const {
@@ -450,10 +473,11 @@ void LevelDBEnv::RunOrPutOff(Task job, bool is_resumed) {
     }
   }
   // The memtable takes no more writes, so a later snapshot sees only its newest versions.
-  const auto flushed_as_of = [this] {
-    return snapshots_ == 0 ? std::optional(UINT64_MAX) : std::nullopt;
+  const auto rows_to_flush = [this](Memtable* table) {
+    MutexLock lock(mu_);
+    return table->NewFlushIterator(snapshots_.empty() ? UINT64_MAX : snapshots_.front().sequence);
   };
-  const Memtable::Scope flushing(flushed_as_of);
+  const Memtable::Scope flushing(rows_to_flush);
   const bool was_in_job = std::exchange(LevelDBRandomAccessFile::is_in_job, true);
   job();
   LevelDBRandomAccessFile::is_in_job = was_in_job;

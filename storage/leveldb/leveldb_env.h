@@ -19,7 +19,6 @@
 #ifndef FLOTILLA_STORAGE_LEVELDB_LEVELDB_ENV_H_
 #define FLOTILLA_STORAGE_LEVELDB_LEVELDB_ENV_H_
 
-#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -79,14 +78,17 @@ class LevelDBEnv final : public leveldb::Env {
 
   // LevelDB is open and contains everything up to `index`.
   void Opened(LogIndex index);
-  void BatchReturned(LogIndex index, uint64_t bytes);
+  void BatchReturned(LogIndex index, uint64_t bytes, Replacements replaced = {});
   // LevelDB is about to be closed, and will wait for its job. One that was put off writes nothing.
   void Closing();
   // The compactions of a database that is behind take precedence over those of the others.
   CompactionPlan UpdatePlan(const CompactionPlan::Tables& tables, uint64_t largest_flush_bytes);
   CompactionPlan plan() const;
-  // While LevelDB has no snapshot, a flush leaves out the replaced versions of rows.
-  void CountSnapshots(int change) { snapshots_ += change; }
+  // A flush leaves out the versions of rows that were replaced before the oldest snapshot.
+  void BeforeSnapshot();
+  void SnapshotReleased(uint64_t sequence);
+  // About how much a flush of all memtables would write. New snapshots do not add to it.
+  uint64_t BytesToFlush() const;
   // A copy of what is known: written, durable, in flight.
   LevelDBDurability durability() const;
   // Counts removals of logs and tables: each follows a change of what the tables hold.
@@ -198,9 +200,10 @@ class LevelDBEnv final : public leveldb::Env {
   const ManifestPosition found_manifest_;
   const DurableListener listener_;
 
-  std::atomic<int> snapshots_ = 0;
   mutable Mutex mu_;
   LevelDBDurability durability_ ABSL_GUARDED_BY(mu_);
+  // What had been replaced just before each open snapshot, oldest first.
+  std::vector<Replacements> snapshots_ ABSL_GUARDED_BY(mu_);
   ManifestPosition manifest_ ABSL_GUARDED_BY(mu_);
   // A table of an earlier opening is known from the MANIFEST. LevelDB opens a new one as soon as it
   // is written, and it is known from then on.

@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "leveldb/db.h"
 #include "leveldb/options.h"
 
 namespace flotilla::storage {
@@ -80,6 +81,10 @@ struct LevelDBCompactionLayout {  // the start of Compaction
   std::vector<LevelDBTableLayout*> upper_inputs;
   std::vector<LevelDBTableLayout*> lower_inputs;
 };
+
+inline uint64_t SequenceOf(const leveldb::Snapshot* snapshot) {
+  return reinterpret_cast<const LevelDBSnapshotLayout*>(snapshot)->sequence;
+}
 
 }  // namespace flotilla::storage
 

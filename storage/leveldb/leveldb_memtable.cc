@@ -44,7 +44,7 @@ void DestroyMemtable(MemTableStub* self) { delete MemtableOf(self); }
 size_t MeasureMemtable(MemTableStub* self) { return MemtableOf(self)->bytes(); }
 
 leveldb::Iterator* WalkMemtable(MemTableStub* self) {
-  return MemtableOf(self)->NewIterator(Memtable::Scope::Current()).release();
+  return Memtable::Scope::NewIterator(*MemtableOf(self)).release();
 }
 
 void AddToMemtable(MemTableStub* self, uint64_t sequence, uint32_t kind, const leveldb::Slice& key,

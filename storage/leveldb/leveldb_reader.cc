@@ -19,10 +19,6 @@ void SettleAfterRead(LevelDBDatabase& database) {
   if (!MemoryOnly::active()) database.pool.Settle();
 }
 
-uint64_t SequenceOf(const leveldb::Snapshot* snapshot) {
-  return reinterpret_cast<const LevelDBSnapshotLayout*>(snapshot)->sequence;
-}
-
 class LevelDBRowIterator : public RowIterator {
  public:
   LevelDBRowIterator(std::shared_ptr<LevelDBDatabase> database, const leveldb::ReadOptions& reading)
@@ -61,7 +57,9 @@ class LevelDBRowIterator : public RowIterator {
     // Only a snapshot reveals the sequence number. The iterator holds its rows by itself.
     const bool is_of_view = reading.snapshot != nullptr;
     if (!is_of_view) reading.snapshot = database_->TakeSnapshot();
-    const auto as_of = [&reading] { return std::optional(SequenceOf(reading.snapshot)); };
+    const auto as_of = [&reading](Memtable* table) {
+      return table->NewIterator(SequenceOf(reading.snapshot));
+    };
     const Memtable::Scope scope(as_of);
     MeteredIterator::next_run = &run_;
     leveldb::Iterator* const rows = database_->db->NewIterator(reading);

@@ -22,7 +22,7 @@ absl::Status Rotate(Disk& disk, Rotation& rotation) {
   return disk.SyncDir(rotation.dir);
 }
 
-absl::Status WriteBatch(Disk& disk, WriteJob& job) {
+absl::Status WriteLogBatch(Disk& disk, WriteJob& job) {
   if (job.rotation.has_value()) FLOTILLA_RETURN_IF_ERROR(Rotate(disk, *job.rotation));
   SealBatch(job.header, job.bytes);
   FLOTILLA_RETURN_IF_ERROR(job.file->Write(job.offset, job.bytes));
@@ -33,7 +33,7 @@ absl::Status WriteBatch(Disk& disk, WriteJob& job) {
 }  // namespace
 
 void CarryOut(Disk& disk, WriteJob& job) {
-  job.status = WriteBatch(disk, job);
+  job.status = WriteLogBatch(disk, job);
   job.rotation.reset();
 }
 

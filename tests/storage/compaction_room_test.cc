@@ -189,6 +189,48 @@ TEST_F(EngineShortOfSpace, FlushesEarlyWhenAFullMemtableWouldNotFit) {
   EXPECT_EQ(engine_->Write(batch, LogIndex(2)), absl::OkStatus());
 }
 
+class LargeMemtable : public CompactionRoomTest {
+ protected:
+  LargeMemtable() { disk_.SetCapacity(20 << 20); }
+
+  void PutMegabyte(const std::string& key, char byte) {
+    WriteBatch batch;
+    batch.Put(key, std::string(1 << 20, byte));
+    index_ = index_.next();
+    ASSERT_EQ(engine_->Write(batch, index_), absl::OkStatus());
+  }
+
+  simulation::SimDisk disk_{1};
+  DeferredBackgroundPool pool_;
+  LevelDBEngineSource source_{{.write_buffer_bytes = 128 << 20, .reserved_disk_bytes = 0},
+                              disk_,
+                              clock_,
+                              pool_,
+                              [](const absl::Status& status) { ADD_FAILURE() << status; }};
+  const std::unique_ptr<Engine> engine_ = source_.Open("db", "", /*create=*/true).value();
+  LogIndex index_;
+};
+
+TEST_F(LargeMemtable, NeedsNoRoomForWhatWasReplacedBeforeTheOldestView) {
+  for (int i = 0; i < 30; ++i) PutMegabyte("k", 'a');
+  PutMegabyte("k", 'b');
+  const auto oldest = engine_->OpenView().value();
+  PutMegabyte("k", 'c');
+  engine_->OpenView().value().reset();
+  EXPECT_EQ(engine_->Durable().index, LogIndex());
+  ASSERT_EQ(engine_->Flush(), absl::OkStatus());
+  EXPECT_EQ(engine_->Durable().index, index_);
+  EXPECT_LT(disk_.UsedBytes(), 3u << 20);
+  EXPECT_EQ(oldest->Get("k").value().value_or("-").front(), 'b');
+  EXPECT_EQ(engine_->Get("k").value().value_or("-").front(), 'c');
+}
+
+TEST_F(LargeMemtable, IsFlushedBeforeItOutgrowsTheRoom) {
+  const auto keeps_all_versions = engine_->OpenView().value();
+  for (int i = 0; i < 10; ++i) PutMegabyte("k", 'a');
+  EXPECT_GT(engine_->Durable().index, LogIndex());
+}
+
 TEST_F(EngineShortOfSpace, RefusesWritesInsteadOfFailingAgainAndGoesOnWithMoreRoom) {
   EXPECT_EQ(StepsWithLittleRoom(40).code(), absl::StatusCode::kResourceExhausted);
   EXPECT_EQ(disk_.counts().no_space, 2u) << "by itself, and once for the writer";
