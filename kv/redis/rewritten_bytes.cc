@@ -27,9 +27,10 @@ bool IsReadCommand(const Words& words) {
 
 // For a move between lists, returns the read of the element that it would write again.
 std::optional<Words> ReadOfMovedElement(const Words& words) {
-  if (words.size() > 1 && words[0].ends_with("rpoplpush")) return Words{"lindex", words[1], "-1"};
-  if (words.size() < 4 || !words[0].ends_with("lmove")) return std::nullopt;
-  return Words{"lindex", words[1], Is(words[3], "left") ? "0" : "-1"};
+  const Command* const command = words.size() < 3 ? nullptr : FindCommand(words[0]);
+  if (command == nullptr || !command->Has(kMoves)) return std::nullopt;
+  const bool names_ends = words.size() > 4;
+  return Words{"lindex", words[1], names_ends && Is(words[3], "left") ? "0" : "-1"};
 }
 
 // Returns nullopt for a reply that is no integer.

@@ -69,8 +69,8 @@ void Effects::RecordAcrossSlots(const kv::redis::Command& command, Words words,
   } else if (name == "smove") {
     Record({"srem", words[1], words[3]});
     Record({"sadd", words[2], words[3]});
-  } else if (name.ends_with("lmove") || name.ends_with("rpoplpush")) {
-    const bool names_ends = name.ends_with("lmove");
+  } else if (command.Has(kv::redis::kMoves)) {
+    const bool names_ends = words.size() > 4;
     const size_t start = reply.find('\n') + 1;
     Record({names_ends && Is(words[3], "left") ? "lpop" : "rpop", words[1]});
     Record({names_ends && Is(words[4], "right") ? "rpush" : "lpush", words[2],

@@ -48,7 +48,7 @@ std::vector<std::string> KeysOfJob(const Job& job, const kv::Limits& limits) {
 std::vector<sharding::Slot> SlotsOfQueue(const Job& job) {
   if (job.steps.size() == 1 && job.steps[0].kind == Step::Kind::kCommand) {
     const kv::redis::Words& words = job.steps[0].words;
-    if (words[0].ends_with("lmove") || words[0].ends_with("rpoplpush"))
+    if (kv::redis::FindCommand(words[0])->Has(kv::redis::kMoves))
       return {sharding::SlotOf(words[1]), sharding::SlotOf(words[1])};
   }
   std::vector<sharding::Slot> slots;
