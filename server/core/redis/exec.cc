@@ -99,10 +99,10 @@ class Execution : public std::enable_shared_from_this<Execution> {
     if (!reply.error.ok()) return Fail(reply.error);
     if (reply.result.code != kv::ResultCode::kOk) {
       return done_(Error(
-          std::string("EXECABORT Transaction discarded because it handles too much data") +
-          (spans_slots_ ? "; the limit is higher if a hash tag puts its keys in one slot" : ".")));
+          std::string("EXECABORT Transaction discarded because it handles too much data.") +
+          (spans_slots_ ? " The limit is higher if a hash tag puts its keys in one slot." : "")));
     }
-    if (!reply.result.conditions_held) return done_(ExecAborted(client_));
+    if (!reply.result.conditions_held) return done_(kv::redis::NullArray(client_.resp3));
     std::vector<Reply> replies;
     for (kv::CommandResult& one : reply.result.nested) replies.push_back(*std::move(one.value));
     Conclude(std::move(replies));
@@ -130,7 +130,7 @@ class Execution : public std::enable_shared_from_this<Execution> {
                if (one.replies > 0) one.messages = std::move(result.messages[step++]);
              }
              if (!result.error.ok()) return self->Fail(result.error);
-             if (!result.has_run) return self->done_(ExecAborted(self->client_));
+             if (!result.has_run) return self->done_(kv::redis::NullArray(self->client_.resp3));
              self->Conclude(std::move(result.replies));
            });
   }
@@ -189,8 +189,6 @@ class Execution : public std::enable_shared_from_this<Execution> {
 };
 
 }  // namespace
-
-Reply ExecAborted(const Client& client) { return client.resp3 ? Null(true) : "*-1\r\n"; }
 
 void RunQueued(Client& client, std::vector<Words> commands,
                std::vector<kv::redis::WatchedKey> watched, ReplyTo done) {

@@ -12,8 +12,6 @@
 
 namespace flotilla::server::redis {
 
-// The reply of an EXEC whose watched keys have changed.
-Reply ExecAborted(const Client& client);
 // Enqueue has accepted each command.
 void RunQueued(Client& client, std::vector<Words> commands,
                std::vector<kv::redis::WatchedKey> watched, ReplyTo done);

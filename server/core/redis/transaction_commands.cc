@@ -94,7 +94,7 @@ void Exec(Client& client, const Words& /*words*/, ReplyTo done) {
   const bool watch_failed = std::exchange(client.watch_failed, false);
   if (transaction.has_error)
     return done(Error("EXECABORT Transaction discarded because of previous errors."));
-  if (watch_failed) return done(ExecAborted(client));
+  if (watch_failed) return done(kv::redis::NullArray(client.resp3));
   if (!watched.empty() && client.watched_database != client.database)
     return done(kWatchesOtherDatabase);
   if (auto refusal = RefuseWatchCount(client, watched.size())) return done(*std::move(refusal));

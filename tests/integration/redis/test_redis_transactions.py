@@ -77,6 +77,12 @@ def test_one_of_several_competing_commands_wins(wires: list[Wire]) -> None:
         assert wires[0]("del", "a", "b", "c", "x") == b":3\r\n"
 
 
+def test_too_much_data_across_slots_gets_advice_after_the_released_text(wires: list[Wire]) -> None:
+    reply = wires[0].transaction(*(["setrange", key, 900_000, "v"] for key in "abcdef"))
+    assert reply.startswith(b"-EXECABORT Transaction discarded because it handles too much data. ")
+    assert b"hash tag" in reply
+
+
 def test_a_transaction_beyond_the_size_limit_writes_nothing(wires: list[Wire]) -> None:
     reply = wires[0].transaction(*(["set", key, "v" * 900_000] for key in "abcdef"))
     assert reply.startswith((b"-ERR", b"-EXECABORT"))
