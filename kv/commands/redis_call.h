@@ -41,7 +41,7 @@ struct Call {
 
   static constexpr std::string_view kName = "redis_write";
   static constexpr Role kRole = Role::kData;
-  static constexpr Handling kHandling{};
+  static constexpr Handling kHandling{.may_be_applied_late = true};
   static constexpr Tag kTags[] = {{.number = 19, .since = 2}};
   static constexpr uint32_t kNewestVersion = 4;
   uint32_t VersionNeeded() const;

@@ -153,6 +153,7 @@ TEST_F(Leases, FollowersMayGatherRenewalsButNoRevocation) {
   EXPECT_FALSE(may_gather(RevokeLease{Grant()}));
   EXPECT_TRUE(may_gather(BeginTxn()));
   EXPECT_TRUE(may_gather(FinishTxn()));
+  EXPECT_TRUE(may_gather(redis::Call{.commands = {{"lpop", "k"}}}));
 }
 
 TEST_F(Leases, TheEndDeletesOnlyTheKeysThatAreStillAttached) {
