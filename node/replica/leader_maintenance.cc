@@ -27,8 +27,10 @@ std::optional<kv::Operation> LeaderMaintenance::NextReap() {
   const kv::ExpiryState& expiry = shared_.applied.expiry;
   std::optional<MonoTime> due = reap_pace_.earliest();
   if (!shared_.AwaitsFirstTick()) due = requests_.writes().clock().NextReapAt(expiry, *due);
-  if (const std::optional<MonoTime> search = reap_pace_.NextSearchAt(expiry)) {
-    due = std::min(due.value_or(*search), *search);
+  for (const std::optional<MonoTime>& other :
+       {reap_pace_.NextSearchAt(expiry),
+        reap_pace_.NextRemovalAt(shared_.applied, shared_.fields_written)}) {
+    if (other.has_value()) due = std::min(due.value_or(*other), *other);
   }
   if (!due.has_value()) return std::nullopt;
   const MonoTime now = shared_.Now();

@@ -32,6 +32,18 @@ std::optional<MonoTime> ReapPace::NextSearchAt(const kv::ExpiryState& expiry) co
   return std::max(search_at_, earliest_);
 }
 
+// A job queue empties a small collection with every job, and each page costs a round of consensus.
+std::optional<MonoTime> ReapPace::NextRemovalAt(const kv::AppliedState& applied,
+                                                uint64_t fields_written) const {
+  FLOTILLA_LIMIT(Duration, kBetweenSmallReaps, 200ms, 20ms);
+  FLOTILLA_LIMIT(uint64_t, kWritesWorthAPage, 128, 4);
+  if (!applied.expiry.HasDroppedFields()) return std::nullopt;
+  const bool has_backlog = applied.expiry.dropped_begin < expiry_.dropped_end;
+  const bool is_busy =
+      applied.revision + fields_written >= revision_ + fields_written_ + kWritesWorthAPage;
+  return has_backlog || is_busy ? earliest_ : earliest_ + kBetweenSmallReaps;
+}
+
 uint32_t ReapPace::BeginSearch(MonoTime now, const kv::AppliedState& applied) {
   if (applied.expiry.passes_left == 0 || now < search_at_) return 0;
   const uint64_t written = applied.revision - std::min(applied.revision, searched_revision_);

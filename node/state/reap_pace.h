@@ -25,6 +25,9 @@ class ReapPace {
   MonoTime earliest() const { return earliest_; }
   // Returns nullopt if the shard has no leftovers to search for.
   std::optional<MonoTime> NextSearchAt(const kv::ExpiryState& expiry) const;
+  // Returns nullopt if no rows of dropped collections remain.
+  std::optional<MonoTime> NextRemovalAt(const kv::AppliedState& applied,
+                                        uint64_t fields_written) const;
   // `fields_written` counts the fields of hashes that this replica has written so far.
   kv::Reap BeginPage(MonoTime now, const kv::AppliedState& applied, uint64_t fields_written);
   // `leftovers` is the number that the page has removed.

@@ -36,9 +36,9 @@ class ShardClock {
     outage_max_ = Duration::zero();
   }
 
-  // Returns nullopt if the shard has nothing to reap.
+  // Returns nullopt if the shard has no deadlines.
   std::optional<MonoTime> NextReapAt(const kv::ExpiryState& expiry, MonoTime earliest) const {
-    if (expiry.HasExpiredRows() || expiry.HasDroppedFields()) return earliest;
+    if (expiry.HasExpiredRows()) return earliest;
     if (!expiry.HasDeadlines()) return std::nullopt;
     if (outage_max_ > Duration::zero()) return earliest;
     const uint64_t wait =

@@ -36,6 +36,16 @@ TEST_F(ReapPaceTest, PagesGrowWhileADroppedHashLasts) {
   EXPECT_EQ(NextPage(), 64u);
 }
 
+TEST_F(ReapPaceTest, DroppedCollectionsShareAPageUnlessThereIsMuchToRemove) {
+  NextPage();
+  EXPECT_EQ(pace_.NextRemovalAt(applied_, fields_), std::nullopt);
+  applied_.expiry.dropped_end = 1;
+  EXPECT_GT(pace_.NextRemovalAt(applied_, fields_), pace_.earliest());
+  EXPECT_EQ(pace_.NextRemovalAt(applied_, fields_ + 1'000), pace_.earliest());
+  NextPage();
+  EXPECT_EQ(pace_.NextRemovalAt(applied_, fields_), pace_.earliest());
+}
+
 TEST_F(ReapPaceTest, PagesGrowWhileExpiredKeysAreLeft) {
   applied_.expiry = {.clock_ms = 2'000, .first_deadline_ms = 1'000};
   EXPECT_EQ(PageAfter(20), 4096u);
