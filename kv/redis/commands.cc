@@ -115,8 +115,11 @@ size_t CopyKeys::ByteSize() const {
 void CopyKeys::Validate(Validator& check) const {
   check.RequireAtomic();
   check.Require(!keys.empty(), "a copy of no keys");
+  // MemberField adds a prefix and at most a digest to a member, which may be as long as a value.
+  constexpr size_t kNameOverhead = 1 + 32;
   for (const KeyToCopy& one : keys) {
-    for (const std::string& field : one.fields) check.Value(field);
+    for (const std::string_view field : one.fields)
+      check.Value(field.substr(std::min(kNameOverhead, field.size())));
   }
 }
 
