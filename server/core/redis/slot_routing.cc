@@ -91,14 +91,16 @@ std::optional<Reply> Route(const Client& client, const Command& command, Words w
   if (version < kv::kVersionWithCollections && command.Has(kv::redis::kSinceVersion4))
     return ToReply(node::NeedsUpgrade(kv::kVersionWithCollections, version));
   parts = Divide(command, std::move(words));
-  if (parts.size() > 1 && command.Has(kv::redis::kWrites)) {
+  const bool spans_slots = parts.size() > 1 || command.SpansSlots(parts[0].words);
+  // A command that runs on copies and changes nothing would later be checked only as a read.
+  if (spans_slots && command.Has(kv::redis::kWrites)) {
     if (std::optional<Reply> refusal = RefuseUnconfirmed(client)) return refusal;
   }
   for (const Part& part : parts) {
     const absl::Status valid = CheckSizes(command, part.words, *client.service.options.limits);
     if (!valid.ok()) return ToReply(node::InvalidRequest(valid));
   }
-  if (parts.size() > 1 || command.SpansSlots(parts[0].words)) return std::nullopt;
+  if (spans_slots) return std::nullopt;
   return Redirection(client, parts[0].slot, command.Has(kv::redis::kWrites));
 }
 

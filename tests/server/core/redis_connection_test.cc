@@ -116,7 +116,8 @@ TEST_F(RedisConnectionTest, AWriteOfSeveralPartsDoesNotStartUnderAnUnconfirmedPo
   const Connection connection = Connect();
   ASSERT_EQ(Ask(connection, EnableUsers()), kOk);
   guard_.Confirm(clock_.Now() - std::chrono::hours(2));
-  for (const char* command : {"mset a 1 b 2\n", "del a b\n", "flushall\n", "eval return 1 a\n"}) {
+  for (const char* command :
+       {"mset a 1 b 2\n", "del a b\n", "flushall\n", "eval return 1 a\n", "copy a b\n"}) {
     EXPECT_THAT(Ask(connection, command), HasSubstr("cannot confirm")) << command;
   }
 }
