@@ -91,9 +91,10 @@ Reply SetPop(const Request& request) {
 
 // A page ends only between two checksums, because the cursor is one.
 Reply SetScan(const Collection& set, const ScanOptions& options) {
+  FLOTILLA_LIMIT(size_t, kSetScannedWhole, kSmallSet, 1);
   FLOTILLA_LIMIT(size_t, kSetScanBytes, 256 << 10, 16 << 10);
   if (options.cursor > std::numeric_limits<uint32_t>::max()) return ScanReply(0, 0, "");
-  const uint64_t count = set.size() <= kSmallSet ? kSmallSet : options.count;
+  const uint64_t count = set.size() <= kSetScannedWhole ? kSetScannedWhole : options.count;
   SetListing listing;
   uint64_t seen = 0;
   size_t bytes = 0;

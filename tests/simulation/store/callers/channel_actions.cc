@@ -38,6 +38,11 @@ class ChannelTrial : public std::enable_shared_from_this<ChannelTrial> {
     bool is_received = false;
   };
 
+  // Either side is often root, so that a user who may only read or only write gets that far.
+  const Login& DrawLogin() {
+    return random_.Chance(1, 2) ? context_.logins[0] : caller_.endpoint.login;
+  }
+
   void Send(RedisClient& client, const std::vector<Words>& commands,
             std::function<void(const Replies&)> then) {
     client.Send(commands, [self = shared_from_this(),
@@ -208,9 +213,8 @@ class ChannelTrial : public std::enable_shared_from_this<ChannelTrial> {
   Caller& caller_;
   CallerContext& context_ = caller_.context;
   Random& random_ = caller_.random;
-  const Endpoint at_subscriber_{caller_.endpoint.node, caller_.endpoint.login};
-  const Endpoint at_publisher_{caller_.AnyNode(),
-                               random_.Chance(1, 2) ? context_.logins[0] : caller_.endpoint.login};
+  const Endpoint at_subscriber_{caller_.endpoint.node, DrawLogin()};
+  const Endpoint at_publisher_{caller_.AnyNode(), DrawLogin()};
   const std::shared_ptr<RedisClient> subscriber_ =
       context_.ports.Connect(at_subscriber_, random_.Chance(1, 2));
   const std::shared_ptr<RedisClient> publisher_ =

@@ -101,6 +101,10 @@ constexpr std::string_view kMemberRangePatterns[] = {
     "zlexcount|zremrangebylex T W W",
 };
 
+// Some members return before the reaper has come to their old rows.
+constexpr std::string_view kRefillPatterns[] = {"zadd T RES", "zremrangebyrank T C -2",
+                                                "zadd T RES"};
+
 std::string_view AnyPattern(Random& random, std::span<const std::string_view> patterns) {
   return patterns[random.Below(patterns.size())];
 }
@@ -140,6 +144,8 @@ std::vector<Words> CommandDraws::CollectionCommands(bool is_atomic) {
   std::vector<Words> commands;
   if (is_atomic && type == kv::ValueType::kSortedSet && random_.Chance(1, 8)) {
     for (const std::string_view pattern : kMemberRangePatterns) commands.push_back(Expand(pattern));
+  } else if (present.type == kv::ValueType::kSortedSet && random_.Chance(1, 8)) {
+    for (const std::string_view pattern : kRefillPatterns) commands.push_back(Expand(pattern));
   } else if ((type != present.type || present.list->size() < 5) && random_.Chance(5, 6)) {
     if (type != present.type) commands.push_back({"del", subject_});
     const bool repeats = is_atomic && type == kv::ValueType::kStream;

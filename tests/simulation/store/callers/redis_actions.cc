@@ -194,6 +194,10 @@ void SendAtomicAcrossSlots(Caller& caller, RedisClient& client) {
   const Words words = caller.DrawAcrossSlots().CommandOnSeveralKeys();
   const RequestPtr request = caller.Begin(DescribeCommands({words}));
   request->Uses(words);
+  if (RunsLikeScript(words)) {
+    // The node copies the destination too.
+    for (const std::string& key : KeysOfCommand(words)) request->MayRead(key);
+  }
   client.Send({words}, [=, &caller, resp3 = client.resp3()](const Replies& replies) {
     const bool is_served = request->End(EndingOfReply(replies[0]), replies[0]);
     NoteHowCommandsRun(
