@@ -9,6 +9,7 @@ flotilla_library(storage
     leveldb/compaction_plan.cc
     leveldb/compaction_room.cc
     leveldb/leveldb_checkpoint.cc
+    leveldb/leveldb_compactions.cc
     leveldb/leveldb_database.cc
     leveldb/leveldb_durability.cc
     leveldb/leveldb_engine.cc
@@ -135,6 +136,9 @@ flotilla_redirect(flotilla_storage
   _ZN7leveldb8MemTableD1Ev
   _ZN7leveldb10VersionSet11LogAndApplyEPNS_11VersionEditEPNS_4port5MutexE
   _ZN7leveldb10Compaction17IsBaseLevelForKeyERKNS_5SliceE
+  _ZN7leveldb10VersionSet14PickCompactionEv
+  _ZN7leveldb10VersionSet12CompactRangeEiPKNS_11InternalKeyES3_
+  _ZNK7leveldb10Compaction13IsTrivialMoveEv
   _ZN7leveldb6crc32c6ExtendEjPKcm
   _ZN7leveldb7Version11UpdateStatsERKNS0_8GetStatsE
   _ZN7leveldb18NewMergingIteratorEPKNS_10ComparatorEPPNS_8IteratorEi

@@ -286,11 +286,11 @@ absl::Status LevelDBEngine::CheckSpace(size_t batch_bytes) {
   const uint64_t unchecked =
       std::min<uint64_t>(options_.write_buffer_bytes / 4, kUncheckedBytesMax);
   const uint64_t unflushed = open.ok() ? (*open)->env->BytesToFlush() : 0;
-  // A memtable that outgrows the room can never be flushed. The owner cannot prevent that, because
-  // a small command may write much. A second flush waits for the first, which slows the writer
-  // down.
+  // A memtable that outgrows the room can never be flushed, and its table needs as much room again
+  // for a compaction. The owner cannot prevent that, because a small command may write much. A
+  // second flush waits for the first, which slows the writer down.
   const uint64_t room = free - std::min(free, options_.disk_bytes_for_others);
-  if (unflushed > std::max(room / (known.flushing() ? 2 : 4), kUncheckedBytesMax)) {
+  if (unflushed > std::max(room / (known.flushing() ? 4 : 8), kUncheckedBytesMax)) {
     if (absl::Status begun = Flush(); !begun.ok() && !absl::IsResourceExhausted(begun))
       return begun;
   }

@@ -455,6 +455,11 @@ CompactionPlan LevelDBEnv::plan() const {
   return plan_;
 }
 
+uint64_t LevelDBEnv::FreeBytesOfJob() const {
+  MutexLock lock(mu_);
+  return job_.free_bytes;
+}
+
 // No member may be used after the job: once it has ended, the database may be closed.
 void LevelDBEnv::RunOrPutOff(Task job, bool is_resumed) {
   const uint64_t free = world_.disk.FreeBytes(dir_).value_or(UINT64_MAX);

@@ -84,6 +84,8 @@ class LevelDBEnv final : public leveldb::Env {
   // The compactions of a database that is behind take precedence over those of the others.
   CompactionPlan UpdatePlan(const CompactionPlan::Tables& tables, uint64_t largest_flush_bytes);
   CompactionPlan plan() const;
+  // The free space when the running job began.
+  uint64_t FreeBytesOfJob() const;
   // A flush leaves out the versions of rows that were replaced before the oldest snapshot.
   void BeforeSnapshot();
   void SnapshotReleased(uint64_t sequence);

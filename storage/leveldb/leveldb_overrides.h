@@ -6,6 +6,8 @@
 // - crc32c::Extend: Debian builds LevelDB without the processor's CRC32C instruction.
 // - MemTable: searching its skip list is the largest cost of a write (leveldb_memtable.cc).
 // - VersionSet::LogAndApply: the sizes of LevelDB's levels are constants (compaction_plan.h).
+// - VersionSet::PickCompaction, VersionSet::CompactRange and Compaction::IsTrivialMove: they ignore
+//   the free space (leveldb_compactions.cc).
 // - Version::UpdateStats: LevelDB compacts a table after one unsuccessful lookup per 16 KiB of its
 //   size. That rule assumes a disk seek per lookup, but the bloom filter answers from memory. So
 //   only a sample of those lookups is counted.

@@ -1,14 +1,17 @@
 // A background job that ran out of space is not repeated until something speaks for it.
 #include "storage/leveldb/compaction_room.h"
 
+#include <algorithm>
 #include <chrono>
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
 #include <utility>
 
 #include "base/background_pool.h"
+#include "base/random.h"
 #include "storage/leveldb/leveldb_engine_source.h"
 #include "tests/simulation/machine/sim_clock.h"
 #include "tests/simulation/machine/sim_disk.h"
@@ -229,6 +232,34 @@ TEST_F(LargeMemtable, IsFlushedBeforeItOutgrowsTheRoom) {
   const auto keeps_all_versions = engine_->OpenView().value();
   for (int i = 0; i < 10; ++i) PutMegabyte("k", 'a');
   EXPECT_GT(engine_->Durable().index, LogIndex());
+}
+
+TEST_F(LargeMemtable, ItsTablesAreCompactedInStepsWhereNoTwoOfThemFit) {
+  Random random(1);
+  std::map<std::string, std::string> rows;
+  for (char round = 'a'; round < 'k'; ++round) {
+    WriteBatch batch;
+    for (int i = 0; i < 300; ++i) {
+      const std::string key = std::to_string(random.Below(2000));
+      if (random.Chance(1, 4)) {
+        rows.erase(key);
+        batch.Delete(key);
+      } else {
+        batch.Put(key, rows[key] = std::string(45'000, round));
+      }
+    }
+    disk_.SetCapacity(disk_.UsedBytes() + batch.bytes() + (16 << 20));
+    index_ = index_.next();
+    ASSERT_EQ(engine_->Write(batch, index_), absl::OkStatus());
+    ASSERT_EQ(engine_->Flush(), absl::OkStatus());
+    ASSERT_TRUE(std::ranges::equal(ReadAll(*engine_), rows, [](const auto& a, const auto& b) {
+      return a.first == b.first && a.second == b.second;
+    }));
+    // Unlike an iterator, a get relies on the order of the levels.
+    for (const auto& [key, value] : rows) ASSERT_TRUE(engine_->Get(key).value() == value) << key;
+  }
+  EXPECT_LT(engine_->Stats().level0_files, 4);
+  EXPECT_EQ(disk_.counts().no_space, 0u);
 }
 
 TEST_F(EngineShortOfSpace, RefusesWritesInsteadOfFailingAgainAndGoesOnWithMoreRoom) {

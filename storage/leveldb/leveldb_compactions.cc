@@ -1,0 +1,124 @@
+// Replaces a compaction that may not fit on the disk by a smaller step towards it.
+//
+// A compaction frees its inputs only at its end. LevelDB takes all of level 0 at once, and leaves
+// some flushed tables in deeper levels, however large. Such a compaction may never fit, and then no
+// delete frees any space. The steps write more in total, but need room only for the largest table:
+// they move the tables that are in the way down first, and then the oldest of level 0.
+#include <algorithm>
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/limit.h"
+#include "storage/leveldb/leveldb_env.h"
+#include "storage/leveldb/leveldb_layouts.h"
+
+namespace flotilla::storage {
+
+using PickDue = LevelDBCompactionLayout*(LevelDBVersionsLayout* versions);
+PickDue PickDueThatFits asm("__wrap__ZN7leveldb10VersionSet14PickCompactionEv");
+PickDue PickWholeDue asm("__real__ZN7leveldb10VersionSet14PickCompactionEv");
+using PickRange = LevelDBCompactionLayout*(LevelDBVersionsLayout* versions, int level,
+                                           const std::string* first_row,
+                                           const std::string* last_row);
+PickRange PickRangeThatFits asm(
+    "__wrap__ZN7leveldb10VersionSet12CompactRangeEiPKNS_11InternalKeyES3_");
+PickRange PickWholeRange asm(
+    "__real__ZN7leveldb10VersionSet12CompactRangeEiPKNS_11InternalKeyES3_");
+using MoveRule = bool(const LevelDBCompactionLayout* compaction);
+MoveRule ShouldOnlyMove asm("__wrap__ZNK7leveldb10Compaction13IsTrivialMoveEv");
+MoveRule CanOnlyMove asm("__real__ZNK7leveldb10Compaction13IsTrivialMoveEv");
+void DestroyCompaction(LevelDBCompactionLayout* compaction) asm("_ZN7leveldb10CompactionD1Ev");
+
+namespace {
+
+// A compaction of two ordinary tables has no smaller steps.
+FLOTILLA_LIMIT(uint64_t, kUndividedBytes, 8 << 20, 1 << 10);
+
+// Whether the compaction that this thread has picked last is such a step.
+thread_local bool has_picked_step = false;
+
+struct CompactionDeleter {
+  void operator()(LevelDBCompactionLayout* compaction) const {
+    DestroyCompaction(compaction);
+    ::operator delete(compaction);
+  }
+};
+using OwnedCompaction = std::unique_ptr<LevelDBCompactionLayout, CompactionDeleter>;
+
+uint64_t InputBytes(const LevelDBCompactionLayout& compaction) {
+  uint64_t bytes = 0;
+  for (const LevelDBTableLayout* table : compaction.upper_inputs) bytes += table->bytes;
+  for (const LevelDBTableLayout* table : compaction.lower_inputs) bytes += table->bytes;
+  return bytes;
+}
+
+// Reads search level 0 first, so its newer tables may stay behind.
+void LeaveOutNewest(LevelDBCompactionLayout& compaction, uint64_t limit) {
+  std::vector<LevelDBTableLayout*>& tables = compaction.upper_inputs;
+  std::ranges::sort(tables, {}, &LevelDBTableLayout::number);
+  while (tables.size() > 1 && InputBytes(compaction) > limit) tables.pop_back();
+}
+
+// Returns null if the compaction has no lower inputs, or if they cannot move down.
+OwnedCompaction StepBefore(const LevelDBCompactionLayout& compaction,
+                           LevelDBVersionsLayout* versions) {
+  if (compaction.lower_inputs.empty() || compaction.level + 2 == kLevelCount) return nullptr;
+  const LevelDBTableLayout* const largest =
+      std::ranges::max(compaction.lower_inputs, {}, &LevelDBTableLayout::bytes);
+  return OwnedCompaction(
+      PickWholeRange(versions, compaction.level + 1, &largest->last_row, &largest->last_row));
+}
+
+OwnedCompaction FitToDisk(OwnedCompaction whole, LevelDBVersionsLayout* versions) {
+  has_picked_step = false;
+  const auto* const env = dynamic_cast<LevelDBEnv*>(versions->env);
+  if (whole == nullptr || env == nullptr) return whole;
+  const uint64_t free = env->FreeBytesOfJob();
+  // Flushes and other databases write meanwhile.
+  const uint64_t limit = std::max(free / 2, kUndividedBytes);
+  if (InputBytes(*whole) <= limit || CanOnlyMove(whole.get())) return whole;
+  const std::vector<LevelDBTableLayout*> all_inputs = whole->upper_inputs;
+  if (whole->level == 0) LeaveOutNewest(*whole, limit);
+  std::vector<OwnedCompaction> steps;
+  steps.push_back(std::move(whole));
+  while (InputBytes(*steps.back()) > limit) {
+    OwnedCompaction step = StepBefore(*steps.back(), versions);
+    if (step == nullptr) break;
+    steps.push_back(std::move(step));
+  }
+  OwnedCompaction& smallest = *std::ranges::min_element(
+      steps, {}, [](const OwnedCompaction& step) { return InputBytes(*step); });
+  has_picked_step = InputBytes(*smallest) < free;
+  if (has_picked_step) return std::move(smallest);
+  // The newest tables may delete enough of the others.
+  steps.front()->upper_inputs = all_inputs;
+  return std::move(steps.front());
+}
+
+}  // namespace
+
+LevelDBCompactionLayout* PickDueThatFits(LevelDBVersionsLayout* versions) {
+  return FitToDisk(OwnedCompaction(PickWholeDue(versions)), versions).release();
+}
+
+// LevelDB asks again for the rows behind the last input. After a step it may therefore skip some
+// tables, which are left to the next pass.
+LevelDBCompactionLayout* PickRangeThatFits(LevelDBVersionsLayout* versions, int level,
+                                           const std::string* first_row,
+                                           const std::string* last_row) {
+  // Not those of level 0, which have the newest deletions. The hold keeps new ones from coming.
+  const auto* const env = dynamic_cast<LevelDBEnv*>(versions->env);
+  if (level == 0 && env != nullptr && env->memtable_held()) first_row = nullptr;
+  return FitToDisk(OwnedCompaction(PickWholeRange(versions, level, first_row, last_row)), versions)
+      .release();
+}
+
+// A large table would be in the way again, unless it is written anew as several small ones.
+bool ShouldOnlyMove(const LevelDBCompactionLayout* compaction) {
+  return CanOnlyMove(compaction) && !(has_picked_step && InputBytes(*compaction) > kUndividedBytes);
+}
+
+}  // namespace flotilla::storage
