@@ -194,9 +194,13 @@ void BlockedClients::OnPopped(Waiter& waiter, size_t key, Reply reply) {
   // A move needs no push, because its element is safe in the destination.
   if (!push.has_value())
     return Finish(waiter, WithinBudget(client, std::move(reply), /*writes=*/true));
-  RunWrite(client, *std::move(push), lifetime_.Guard([this, &waiter](const Reply& pushed) {
-    Finish(waiter, waiter.client.has_hung_up ? "" : OverBudget(/*has_written=*/IsError(pushed)));
-  }));
+  auto finish = [this, &waiter, popped = std::move(reply)](const Reply& pushed) {
+    if (waiter.client.has_hung_up) return Finish(waiter, "");
+    // Exceeding the budget is better than losing the elements.
+    if (IsError(pushed) && !pushed.starts_with("-UNKNOWN")) return Finish(waiter, popped);
+    Finish(waiter, OverBudget(/*has_written=*/IsError(pushed)));
+  };
+  RunWrite(client, *std::move(push), lifetime_.Guard(std::move(finish)));
 }
 
 void BlockedClients::Wait(Waiter& waiter) {

@@ -140,6 +140,16 @@ TEST_F(BlockedClientsTest, UnreadRepliesStayWithinTheBudgetAndLoseNoElement) {
   }
 }
 
+TEST_F(BlockedClientsTest, AnElementThatCannotGoBackIsDeliveredBeyondTheBudget) {
+  const std::string element(2000, 'x');
+  Ask("rpush q " + element);
+  const Connection worker = Send("blpop q 0", 5ms);
+  AnswerAccount others(gateway_.budget());
+  others.Take(gateway_.budget().free());
+  Ask("set q another-type");
+  EXPECT_EQ(worker->output(), ArrayHead(2) + Bulk("q") + Bulk(element));
+}
+
 TEST_F(BlockedClientsTest, AWriteThatTheLeaderHasForgottenStillWakes) {
   const Connection worker = Send("blpop q 0");
   shard_.Apply({{.operation = Call{.commands = {{"rpush", "q", "x"}}}}});
