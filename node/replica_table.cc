@@ -242,7 +242,9 @@ void ReplicaTable::ShrinkLogOf(ShardId shard) {
 
 // When the disk is full, the log first gives back the entries that it keeps for convenience.
 void ReplicaTable::SaveLogSpace() {
-  if (context_.log.Status().bytes <= 2 * context_.options.log.segment_bytes) return;
+  // A log without space for its next segment refuses deletes until it can reuse an old one.
+  const uint64_t segments = context_.log.Status().disk_full ? 1 : 2;
+  if (context_.log.Status().bytes <= segments * context_.options.log.segment_bytes) return;
   for (const auto& [shard, replica] : running_) ShrinkLogOf(shard);
   for (const auto& [shard, lowest] : lowest_allowed_) {
     if (!running_.contains(shard)) ShrinkLogOf(shard);

@@ -326,6 +326,7 @@ void Replica::ApplyNext() {
   FLOTILLA_CHECK(shared_.applier.has_state());
   const bool awaited = IsLeader() || requests_.pending_reads() > 0;
   if (!awaited && ShouldDelayApply()) return;
+  if (!trimmer_.EnsureRoomToApply()) return;
   shared_.phase.BeginApply();
   shared_.apply_started = shared_.Now();
   shared_.applier.Apply(apply_queue_.TakeAll(),

@@ -21,6 +21,14 @@ uint64_t CountWrittenFields(const storage::WriteBatch& batch) {
   }));
 }
 
+uint64_t TombstoneBytesOf(const storage::WriteBatch& batch) {
+  uint64_t bytes = 0;
+  for (const auto& [row_key, value] : batch.operations()) {
+    if (!value.has_value()) bytes += row_key.size();
+  }
+  return bytes;
+}
+
 std::vector<std::string> DeletedKeysOf(const storage::WriteBatch& batch) {
   const std::string prefix = kv::DataRowKey(0, "");
   std::vector<std::string> keys;
@@ -132,6 +140,7 @@ Applier::Applied Applier::TakeApplied(Holder& holder) {
   holder.applied.state = state;
   holder.applied.stats = holder.stats;
   holder.applied.batch_bytes = holder.batch.bytes();
+  holder.applied.tombstone_bytes = TombstoneBytesOf(holder.batch);
   if (state.expiry.MayHaveHashes() || state.expiry.HasDroppedFields()) {
     holder.applied.fields_written = CountWrittenFields(holder.batch);
     holder.applied.written_queues = WrittenQueuesOf(holder.batch);

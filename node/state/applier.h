@@ -75,6 +75,7 @@ class Applier {
     kv::AppliedState state;  // after the last entry
     storage::EngineStats stats;
     uint64_t batch_bytes = 0;       // written to the engine
+    uint64_t tombstone_bytes = 0;   // the part of them that deletes rows
     uint64_t fields_written = 0;    // of hashes
     uint64_t log_bytes = 0;         // of the entries that were applied
     std::vector<raft::Entry> rest;  // did not fit in the batch; apply these next

@@ -57,6 +57,12 @@ void SpaceReclaimer::AddForReads(State state, Done done) {
   BeginStep();
 }
 
+void SpaceReclaimer::Hurry() {
+  if (!busy_ || std::exchange(hurries_, true) || pause_ == 0) return;
+  home_.Cancel(pause_);
+  Pause(Duration::zero());
+}
+
 absl::Status SpaceReclaimer::TakeStep(storage::Engine& engine, Pass& pass) {
   using Kind = ReclaimResult::Kind;
   if (pass.is_for_reads) {
@@ -112,7 +118,7 @@ void SpaceReclaimer::BeginStep() {
         [this, pass, is_first = !pass->before.has_value(), began = clock_.Now()] {
           const Duration took = clock_.Now() - began;
           if (is_first) pass->measuring = took;
-          Pause(kPause * took);
+          Pause(hurries_ ? Duration::zero() : kPause * took);
           if (!pass->end.has_value()) return queue_.push_back(pass);
           pass->done(
               {*pass->end, pass->measuring, pass->after ? pass->after : pass->before, pass->slots});
@@ -125,6 +131,7 @@ void SpaceReclaimer::Pause(Duration time) {
     pause_ = 0;
     busy_ = false;
     BeginStep();
+    if (!busy_) hurries_ = false;
   });
 }
 

@@ -65,6 +65,8 @@ class SpaceReclaimer {
   void Add(State state, GarbageLimit limit, Done done);
   // Likewise queues one storage::Engine::CompactSkippedRows.
   void AddForReads(State state, Done done);
+  // Leaves out the pauses until the queue is empty, because clients wait for the space.
+  void Hurry();
 
  private:
   struct Pass {
@@ -90,6 +92,7 @@ class SpaceReclaimer {
   Executor& home_;
   std::deque<std::shared_ptr<Pass>> queue_;
   bool busy_ = false;  // a step runs, or it is a pause
+  bool hurries_ = false;
   TimerId pause_ = 0;
   // Declared last, so that it is destroyed first.
   const std::unique_ptr<Sequence> bulk_;

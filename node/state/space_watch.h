@@ -32,6 +32,11 @@ class SpaceWatch {
     is_pass_owed_ = true;
     passes_spared_ = kMostSpared;
   }
+  // Makes a pass due, unless one is under way.
+  void RequirePassAt(MonoTime now) {
+    if (next_pass_.has_value()) next_pass_ = now;
+    RequirePass();
+  }
 
   // Returns the limit if a pass is due. EndPass must follow before the next is. `oldest_view`
   // identifies the oldest view of a snapshot read, if one is open.

@@ -14,6 +14,12 @@ namespace {
 // The rest of a shard's log moves to a new segment only below this size, because the move reads it
 // into memory.
 FLOTILLA_LIMIT(uint64_t, kMovedBytesMax, 4 << 20, 64 << 10);
+// Fewer bytes of tombstones are not worth a compaction, however little room is left.
+FLOTILLA_LIMIT(uint64_t, kFewBytes, 1 << 20, 256);
+// Tombstones are compacted once they take the first of these parts of a tight disk's room. At the
+// second, further entries wait for that.
+FLOTILLA_LIMIT(uint64_t, kPartsToCompact, 16, 8);
+FLOTILLA_LIMIT(uint64_t, kPartsToWait, 8, 2);
 
 }  // namespace
 
@@ -52,6 +58,9 @@ void LogTrimmer::OnApplied(const Applier::Applied& applied) {
   }
   space_.OnWritten(applied.batch_bytes);
   bytes_since_flush_ += applied.log_bytes;
+  SetTombstoneBytes(TightRoom().has_value()
+                        ? std::min(tombstone_bytes_ + applied.tombstone_bytes, applied.stats.bytes)
+                        : 0);
   MaybeFlush();
 }
 
@@ -85,6 +94,30 @@ void LogTrimmer::MaybeFlush() {
   const bool much = bytes_since_flush_ >= context_.options.flush_log_bytes;
   const bool many = shared_.applied.index >= durable_.index + context_.options.flush_log_entries;
   if (much || many) RequestFlush();
+}
+
+std::optional<uint64_t> LogTrimmer::TightRoom() const {
+  return RoomOnTightDisk(context_.options, context_.node.free_disk_bytes);
+}
+
+bool LogTrimmer::HasManyTombstones(uint64_t parts) const {
+  if (tombstone_bytes_ < kFewBytes) return false;
+  const uint64_t limit = TightRoom().value_or(UINT64_MAX) / parts;
+  const uint64_t share = limit / std::max<size_t>(context_.node.replicas, 1);
+  return context_.pacing.tombstone_bytes > limit && tombstone_bytes_ > share;
+}
+
+void LogTrimmer::SetTombstoneBytes(uint64_t bytes) {
+  context_.pacing.tombstone_bytes -= std::exchange(tombstone_bytes_, bytes);
+  context_.pacing.tombstone_bytes += bytes;
+}
+
+// A full disk admits deletes, and one of them can write as many bytes of tombstones as a collection
+// has. Tombstones that filled the room could never be compacted.
+bool LogTrimmer::EnsureRoomToApply() {
+  if (!HasManyTombstones(kPartsToWait) || !shared_.phase.is_running()) return true;
+  context_.reclaimer.Hurry();
+  return false;
 }
 
 Unflushed LogTrimmer::Flushable() const {
@@ -242,21 +275,28 @@ void LogTrimmer::MaybeConfirmSize() {
 }
 
 void LogTrimmer::MaybeReclaimSpace() {
-  const std::optional<GarbageLimit> limit =
-      space_.BeginPass(shared_.Now(), shared_.engine_stats.bytes, context_.node.disk_low,
-                       shared_.applier.views().Oldest());
+  const bool has_many = HasManyTombstones(kPartsToCompact);
+  if (has_many) space_.RequirePassAt(shared_.Now());
+  const bool is_urgent = has_many || context_.node.disk_low;
+  const std::optional<GarbageLimit> limit = space_.BeginPass(
+      shared_.Now(), shared_.engine_stats.bytes, is_urgent, shared_.applier.views().Oldest());
   if (!limit.has_value()) return;
+  const uint64_t tombstones = is_urgent ? tombstone_bytes_ : 0;
   context_.reclaimer.Add(
       shared_.applier.StateInUse(), *limit,
-      shared_.Alive([this, version = size_.SweptVersion()](const ReclaimResult& result) {
-        space_.EndPass(shared_.Now(), result);
-        if (!shared_.phase.is_running()) return;
-        if (result.use.has_value()) size_.OnMeasured(version, *result.use, result.slots);
-        // The engine may have failed, which only a write or a flush reports.
-        if (result.kind == ReclaimResult::Kind::kInVain) RequestFlush();
-        // Operators and the balancer see the space come back without another write.
-        RenewStats();
-      }));
+      shared_.Alive(
+          [this, tombstones, version = size_.SweptVersion()](const ReclaimResult& result) {
+            space_.EndPass(shared_.Now(), result);
+            if (HasManyTombstones(kPartsToWait)) shared_.RequestTurn();
+            // Also after a pass without success: more tombstones make the next compaction smaller.
+            SetTombstoneBytes(tombstone_bytes_ - std::min(tombstone_bytes_, tombstones));
+            if (!shared_.phase.is_running()) return;
+            if (result.use.has_value()) size_.OnMeasured(version, *result.use, result.slots);
+            // The engine may have failed, which only a write or a flush reports.
+            if (result.kind == ReclaimResult::Kind::kInVain) RequestFlush();
+            // Operators and the balancer see the space come back without another write.
+            RenewStats();
+          }));
 }
 
 void LogTrimmer::MaybeCompactForReads() {

@@ -18,6 +18,7 @@ class LogTrimmer {
  public:
   // The log begins behind `compacted`. It keeps the entries that follow the snapshots of `sender`.
   LogTrimmer(ReplicaShared& shared, const SnapshotSender& sender, LogIndex compacted);
+  ~LogTrimmer() { SetTombstoneBytes(0); }
 
   const storage::DurablePoint& durable() const { return durable_; }
   // Whether a compaction record is on its way to the disk.
@@ -36,6 +37,9 @@ class LogTrimmer {
   // What RequestFlush would free; nothing while a flush is under way.
   Unflushed Flushable() const;
   void RequestFlush();
+  // Returns whether the next entries may be applied. Otherwise a compaction is making room for
+  // them, and its end brings a turn.
+  bool EnsureRoomToApply();
   void SetMemoryShare(const raft::MemoryShare& share) { shared_.core.SetMemoryShare(share); }
   // Keeps the entries behind this one, as for a lagging peer.
   void KeepForBackups(std::optional<LogIndex> after) { backed_up_ = after; }
@@ -50,6 +54,11 @@ class LogTrimmer {
 
  private:
   void MaybeFlush();
+  std::optional<uint64_t> TightRoom() const;
+  // Whether the node's tombstones take more than 1/`parts` of a tight disk's room, and this replica
+  // has its share of them.
+  bool HasManyTombstones(uint64_t parts) const;
+  void SetTombstoneBytes(uint64_t bytes);
   bool IsFlushing() const { return flush_requested_at_ > durable_.index; }
   // Peers that keep up, or are being sent the state, need only the entries behind this one.
   LogIndex SpareableByPeers() const;
@@ -96,6 +105,8 @@ class LogTrimmer {
   // NodePacing::applied_log_bytes when it last began that.
   std::optional<uint64_t> released_at_bytes_;
 
+  // This replica's part of NodePacing::tombstone_bytes.
+  uint64_t tombstone_bytes_ = 0;
   bool is_compacting_for_reads_ = false;
   MonoTime stats_renewed_;
   SpaceWatch space_{context_.options, shared_.Now()};

@@ -94,6 +94,8 @@ struct NodePacing {
   MonoTime next_idle_flush{};
   // The size of the entries that all replicas have applied since the node's start.
   uint64_t applied_log_bytes = 0;
+  // The tombstones that all replicas have written to a tight disk, and have yet to compact.
+  uint64_t tombstone_bytes = 0;
 };
 
 struct ReplicaContext {

@@ -16,7 +16,7 @@ from chaos.clusters.node import Node
 from chaos.clusters.processes import wait_until
 from chaos.clusters.python_api import api, error_of
 import web
-from resp import Wire, add_redis_ports
+from resp import Wire, add_redis_ports, encode
 from shell import Shell
 from process.test_start import DATA_FOLDER, as_root, small_disk
 
@@ -139,6 +139,44 @@ def test_what_needs_no_room_works_on_full_disks(full_cluster: tuple[Node, Wire])
         b":2\r\n", b"+OK\r\n", b":0\r\n"]
     for change in ("limit ada --stored 1MiB", "revoke ada shop", "remove ada"):
         web.as_root(node, "user", *change.split())
+
+
+def free_bytes(disk: pathlib.Path) -> int:
+    return shutil.disk_usage(disk).free
+
+
+@as_root
+@pytest.mark.parametrize("add, remove", [("zadd", "zpopmin"), ("rpush", "lpop"), ("hset", "del")])
+def test_a_collection_that_is_larger_than_the_free_space_can_be_removed(
+        make_cluster: Callable[..., GrpcCluster], tmp_path: pathlib.Path, add: str,
+        remove: str) -> None:
+    """The replies of the pops, or the tombstones of the fields, are as large as the collection."""
+    # A sorted set stores its members twice.
+    with small_disk(tmp_path / "disk", 700 if add == "zadd" else 400) as disk:
+        # The log is too small to release any space, and the memtable could hold everything.
+        cluster = make_cluster(
+            1, ["--min-free-space=64MiB", "--log.budget=16MiB", "--engine.memtable=384MiB"], disk)
+        port = add_redis_ports(cluster)[0]
+        cluster.nodes[0].log = tmp_path / "node.log"
+        cluster.start()
+        wire = Wire(port)
+        pages = [[(b"%05d" % i + os.urandom(2000), i) for i in range(first, first + 100)]
+                 for first in range(0, 60_000, 100)]
+        for page in pages:
+            words = [word for pair in page for word in (pair[::-1] if add == "zadd" else pair)]
+            assert wire(add, "q", *words).startswith(b":")
+        with (disk / "ballast").open("wb", buffering=0) as ballast:
+            while free_bytes(disk) > 50 << 20:
+                ballast.write(bytes(1 << 20))
+        if remove == "del":
+            assert wire("del", "q") == b":1\r\n"
+        else:
+            for page in pages:
+                popped = wire(remove, "q", 200 if remove == "lpop" else 100)
+                assert popped == encode(*(word for pair in page for word in pair))
+        wait_until(lambda: free_bytes(disk) > 150 << 20, "the space is back")
+        wait_until(lambda: wire("set", "q", "v", "nx") == b"+OK\r\n", "it takes writes")
+        cluster.stop()
 
 
 @pytest.fixture(scope="module")
