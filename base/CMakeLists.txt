@@ -42,6 +42,7 @@ flotilla_library(base
     mutex.h
     random.h
     relation.h
+    sha256.h
     status_macros.h
     utf8.h
     net/address_text.h

@@ -69,7 +69,6 @@ flotilla_library(kv
     rows/rows.cc
     rows/txn_rows.cc
     sessions/sessions.cc
-    sha256.cc
   HEADERS
     applied_state.h
     cluster_version.h
@@ -81,7 +80,6 @@ flotilla_library(kv
     read.h
     result.h
     row.h
-    sha256.h
     shared_scan.h
     state_machine.h
     txn_state.h

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "base/limit.h"
-#include "kv/sha256.h"
+#include "base/sha256.h"
 
 namespace flotilla::kv::redis {
 

@@ -5,11 +5,11 @@
 #include "absl/strings/escaping.h"
 #include "base/check.h"
 #include "base/coding.h"
+#include "base/sha256.h"
 #include "base/status_macros.h"
 #include "kv/rows/history_rows.h"
 #include "kv/rows/leases.h"
 #include "kv/rows/rows.h"
-#include "kv/sha256.h"
 
 namespace flotilla::kv {
 

@@ -1,6 +1,7 @@
 #include "storage/leveldb/memtable.h"
 
 #include <algorithm>
+#include <array>
 #include <iterator>
 #include <new>
 #include <span>
@@ -148,11 +149,10 @@ const Memtable::Version* Memtable::Row::AsOf(uint64_t sequence) const {
 }
 
 void Memtable::Prefetch(Lookahead& ahead) const {
-  constexpr size_t kRowsAtOnce = 16;
+  std::array<OnlyHash, 16> hashes;
   const size_t first = ahead.added_++;
-  if (first % kRowsAtOnce != 0 || first >= ahead.rows_.size()) return;
-  const size_t count = std::min(kRowsAtOnce, ahead.rows_.size() - first);
-  OnlyHash hashes[kRowsAtOnce];
+  if (first % hashes.size() != 0 || first >= ahead.rows_.size()) return;
+  const size_t count = std::min(hashes.size(), ahead.rows_.size() - first);
   for (size_t i = 0; i < count; ++i) {
     hashes[i] = {HashedKey{ahead.rows_[first + i].key}.hash};
     by_key_.prefetch(hashes[i]);

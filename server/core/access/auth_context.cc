@@ -5,6 +5,7 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/match.h"
 #include "base/limit.h"
+#include "base/sha256.h"
 #include "base/status_macros.h"
 #include "node/api/errors.h"
 #include "server/core/access/secrets.h"

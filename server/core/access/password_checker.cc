@@ -5,6 +5,7 @@
 
 #include "base/coding.h"
 #include "base/limit.h"
+#include "base/sha256.h"
 #include "server/core/access/secrets.h"
 
 namespace flotilla::server {

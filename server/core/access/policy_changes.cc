@@ -4,6 +4,7 @@
 
 #include "base/limit.h"
 #include "base/net/certificate_names.h"
+#include "base/sha256.h"
 #include "base/status_macros.h"
 #include "flotilla/internal/v1/access_policy.pb.h"
 #include "kv/commands/limits.h"

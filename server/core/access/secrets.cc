@@ -28,12 +28,6 @@ std::string RandomBytes(size_t count) {
   return bytes;
 }
 
-std::string Sha256(std::string_view bytes) {
-  std::string digest(SHA256_DIGEST_LENGTH, '\0');
-  FLOTILLA_CHECK(SHA256(Raw(bytes), bytes.size(), Raw(digest)) != nullptr);
-  return digest;
-}
-
 std::string Sign(std::string_view key, std::string_view bytes) {
   std::string signature(SHA256_DIGEST_LENGTH, '\0');
   FLOTILLA_CHECK(HMAC(EVP_sha256(), key.data(), static_cast<int>(key.size()), Raw(bytes),

@@ -12,7 +12,6 @@ namespace flotilla::server {
 std::string RandomBytes(size_t count);
 using RandomSource = std::function<std::string(size_t count)>;
 
-std::string Sha256(std::string_view bytes);
 // HMAC with SHA-256.
 std::string Sign(std::string_view key, std::string_view bytes);
 // Takes the same time wherever they differ.

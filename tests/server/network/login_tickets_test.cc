@@ -4,6 +4,7 @@
 #include <string>
 #include <utility>
 
+#include "base/sha256.h"
 #include "gtest/gtest.h"
 
 namespace flotilla::server {
