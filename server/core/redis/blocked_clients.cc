@@ -171,6 +171,11 @@ void BlockedClients::TryNextKey(Waiter& waiter) {
 
 void BlockedClients::Pop(Waiter& waiter, size_t key) {
   ++waiter.queues[key]->pops;
+  // A popped element is always delivered, so the budget must be checked first.
+  if (gateway_.budget().free() == 0) {
+    return gateway_.executor().Post(lifetime_.Guard(
+        [this, &waiter, key] { OnPopped(waiter, key, OverBudget(/*has_written=*/false)); }));
+  }
   RunWrite(waiter.client,
            waiter.PopsFromAllKeys() ? waiter.command.words() : waiter.command.PopFrom(key),
            lifetime_.Guard(
@@ -189,18 +194,10 @@ void BlockedClients::OnPopped(Waiter& waiter, size_t key, Reply reply) {
     return waiter.is_blocked || !waiter.replies.empty() ? TryNextKey(waiter) : Check(waiter);
   }
   std::optional<Words> push;
-  Client& client = waiter.client;
-  if (client.has_hung_up || !FitsBudget(client, reply)) push = waiter.command.PushBack(reply);
-  // A move needs no push, because its element is safe in the destination.
-  if (!push.has_value())
-    return Finish(waiter, WithinBudget(client, std::move(reply), /*writes=*/true));
-  auto finish = [this, &waiter, popped = std::move(reply)](const Reply& pushed) {
-    if (waiter.client.has_hung_up) return Finish(waiter, "");
-    // Exceeding the budget is better than losing the elements.
-    if (IsError(pushed) && !pushed.starts_with("-UNKNOWN")) return Finish(waiter, popped);
-    Finish(waiter, OverBudget(/*has_written=*/IsError(pushed)));
-  };
-  RunWrite(client, *std::move(push), lifetime_.Guard(std::move(finish)));
+  if (waiter.client.has_hung_up) push = waiter.command.PushBack(reply);
+  if (!push.has_value()) return Finish(waiter, std::move(reply));
+  RunWrite(waiter.client, *std::move(push),
+           lifetime_.Guard([this, &waiter](const Reply&) { Finish(waiter, ""); }));
 }
 
 void BlockedClients::Wait(Waiter& waiter) {
@@ -228,13 +225,10 @@ void BlockedClients::Finish(Waiter& waiter, Reply reply) {
     if (queue->IsUnused() && !queue->has_backlog) queues_.erase(queues_.find(*queue->id));
   }
   waiter.client.quits |= reply.empty();
-  finished_.Take(reply.size());
   // The connection's next command may block too, and must not find the queues half changed.
-  gateway_.executor().Post(
-      [this, done = std::move(waiter.done), reply = std::move(reply)]() mutable {
-        finished_.Release(reply.size());
-        done(std::move(reply));
-      });
+  gateway_.executor().Post([done = std::move(waiter.done), reply = std::move(reply)]() mutable {
+    done(std::move(reply));
+  });
   waiters_.erase(waiter.client.id);
 }
 

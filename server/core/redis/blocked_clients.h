@@ -91,7 +91,6 @@ class BlockedClients final : private WriteFeeds::Listener {
   ShardCaller& shards_;
   Gateway& gateway_ = shards_.gateway();
   WriteFeeds feeds_{shards_, *this};
-  AnswerAccount finished_{gateway_.budget()};  // replies on the way to their connections
   std::map<QueueId, Queue> queues_;
   std::map<uint64_t, std::unique_ptr<Waiter>> waiters_;  // by client
   uint64_t arrivals_ = 0;

@@ -317,7 +317,7 @@ void RedisConnection::Begin(const NodeCommand& command, const Parsed& parsed) {
   const bool is_exec = command.name == "exec";
   const bool writes = is_exec || (IsScriptStep(command) && !command.name.ends_with("_ro"));
   running_bytes_ = parsed.memory + (is_exec ? TransactionBytes() : 0);
-  // BlockedClients checks the budget itself, because it can push an element back.
+  // An element that has been popped is never replaced by an error.
   const bool blocks = &command == &kBlockingCommand;
   if (blocks) running_bytes_ += MemoryToBlock(parsed.words);
   command.begin(client_, parsed.words,

@@ -74,10 +74,6 @@ Lookup LookUp(Words& words) {
   return found;
 }
 
-bool FitsBudget(const Client& client, const Reply& reply) {
-  return reply.size() <= kSmallReplyBytes || client.service.gateway.budget().free() > 0;
-}
-
 Reply OverBudget(bool has_written) {
   node::Error error = node::Overloaded("too many bytes of answers wait to be read");
   error.outcome = has_written ? node::Outcome::kUnknown : node::Outcome::kNotApplied;
@@ -85,7 +81,8 @@ Reply OverBudget(bool has_written) {
 }
 
 Reply WithinBudget(const Client& client, Reply reply, bool writes) {
-  return FitsBudget(client, reply) ? std::move(reply) : OverBudget(writes);
+  if (reply.size() <= kSmallReplyBytes || client.service.gateway.budget().free() > 0) return reply;
+  return OverBudget(writes);
 }
 
 Reply Ok(Client& /*client*/, const Words& /*words*/) { return kOk; }

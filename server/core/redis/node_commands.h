@@ -51,8 +51,6 @@ Reply ToReply(const node::Error& error);
 // Returns the reply, or an error in place of a large one while the budget for answers is used up.
 // The gateway checks only reads, and only one at a time.
 Reply WithinBudget(const Client& client, Reply reply, bool writes);
-// The test and the error of WithinBudget, for a caller that can undo its write.
-bool FitsBudget(const Client& client, const Reply& reply);
 Reply OverBudget(bool has_written);
 
 Reply Ok(Client& client, const Words& words);

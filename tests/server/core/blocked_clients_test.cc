@@ -1,5 +1,4 @@
 // What blocked clients send to a shard, and what happens while a pop is under way.
-#include <algorithm>
 #include <memory>
 #include <string>
 #include <utility>
@@ -121,33 +120,20 @@ TEST_F(BlockedClientsTest, ElementsGoBackIfTheClientLeavesDuringThePop) {
   }
 }
 
-TEST_F(BlockedClientsTest, UnreadRepliesStayWithinTheBudgetAndLoseNoElement) {
-  const std::string element(30'000, 'x');
-  AnswerAccount others(gateway_.budget());
-  others.Take(gateway_.budget().free() - 4 * element.size());
-  for (const std::string line : {"blpop q 0", "blmove q q left right 0"}) {
-    Ask("del q");
-    for (int i = 0; i < 20; ++i) Ask("rpush q " + element);
-    std::vector<Connection> workers(20);
-    for (Connection& worker : workers) worker = Send(line, 0ms);
-    world_.RunFor(1s);
-    const bool moves = line.starts_with("blmove");
-    const auto refused = std::ranges::count_if(workers, [moves](const Connection& worker) {
-      return worker->output().starts_with(moves ? "-UNKNOWN" : "-TRYAGAIN");
-    });
-    EXPECT_EQ(refused, 20 - 4) << line;
-    EXPECT_EQ(Ask("llen q"), Count(moves ? 20 : refused)) << line;
-  }
-}
-
-TEST_F(BlockedClientsTest, AnElementThatCannotGoBackIsDeliveredBeyondTheBudget) {
+TEST_F(BlockedClientsTest, AnExhaustedAnswerBudgetStopsNewPopsAndLosesNoElement) {
   const std::string element(2000, 'x');
-  Ask("rpush q " + element);
-  const Connection worker = Send("blpop q 0", 5ms);
-  AnswerAccount others(gateway_.budget());
-  others.Take(gateway_.budget().free());
-  Ask("set q another-type");
-  EXPECT_EQ(worker->output(), ArrayHead(2) + Bulk("q") + Bulk(element));
+  Ask("rpush q " + element + " a b\nrpush r x y\nblpop r 0");
+  const Connection under_way = Send("blpop q 0", 5ms);
+  {
+    AnswerAccount others(gateway_.budget());
+    others.Take(gateway_.budget().free());
+    // These keys have a backlog, so no read precedes the pop.
+    for (const char* line : {"blpop r 0", "blmove q q left right 0"})
+      EXPECT_TRUE(Ask(line).starts_with("-TRYAGAIN")) << line;
+  }
+  EXPECT_EQ(under_way->output(), ArrayHead(2) + Bulk("q") + Bulk(element));
+  EXPECT_EQ(Ask("lrange q 0 -1"), ArrayHead(2) + Bulk("a") + Bulk("b"));
+  EXPECT_EQ(Ask("llen r"), Count(1));
 }
 
 TEST_F(BlockedClientsTest, AWriteThatTheLeaderHasForgottenStillWakes) {
