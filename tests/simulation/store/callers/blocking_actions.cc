@@ -40,8 +40,9 @@ class QueueRound {
     producer_.endpoint = caller_.endpoint;
     producer_.endpoint.login = context_.logins[0];
     Produce({"del", keys_[0]}, [this] {
-      for (uint64_t left = random_.Between(1, 3); left > 0; --left) {
-        Consumer& one = consumers_.emplace_back(Consumer{Caller{context_}, random_.Between(1, 3)});
+      for (uint64_t left = races_ ? 1 : random_.Between(1, 3); left > 0; --left) {
+        Consumer& one = consumers_.emplace_back(
+            Consumer{Caller{context_}, random_.Between(1, races_ ? 12 : 3)});
         one.caller.endpoint = caller_.endpoint;
         if (left == 3) one.caller.endpoint.node = caller_.AnyNode();
         Connect(one.caller, [this, &one](RedisClient* client) { AskForId(one, client); });
@@ -129,7 +130,9 @@ class QueueRound {
     one.client->Send({one.words}, [this, &one](const Replies& replies) {
       if (one.request == nullptr) return;
       if (!Record(one, replies[0])) return GiveUp(one);
-      if (--one.commands_left > 0) Block(one);
+      if (--one.commands_left == 0) return;
+      is_race_due_ = races_;
+      if (!races_) Block(one);
     });
   }
 
@@ -174,7 +177,8 @@ class QueueRound {
   }
 
   void Produce(const Words& words, const std::function<void()>& then) {
-    producer_.endpoint.node = words[0] == "client" ? caller_.endpoint.node : caller_.AnyNode();
+    producer_.endpoint.node =
+        words[0] == "client" || races_ ? caller_.endpoint.node : caller_.AnyNode();
     Connect(producer_, [this, words, then](RedisClient* client) {
       if (client == nullptr) return then();
       if (words[0] == "client") return client->Send({words}, [then](const Replies&) { then(); });
@@ -196,11 +200,21 @@ class QueueRound {
     if (StateOf(key) != nullptr) return {"del", key};
     if (type_ == kv::ValueType::kStream) return {"xadd", key, "1-1", "f", "1"};
     Words words{type_ == kv::ValueType::kList ? "rpush" : "zadd", key};
-    for (uint64_t left = random_.Between(1, 3); left > 0; --left) {
+    for (uint64_t left = races_ ? 1 : random_.Between(1, 3); left > 0; --left) {
       words.emplace_back("1");
       if (words[0] == "zadd") words.push_back(std::to_string(left));
     }
     return words;
+  }
+
+  // The consumer begins during the write, so its node may hear of the element before the read that
+  // has missed it returns.
+  void Race() {
+    run_.After(random_.Exponential(fastest_write_ / 2), [this] { Block(consumers_.front()); });
+    Produce(CommandToFill(keys_[0]), [this, began = run_.world.now()] {
+      fastest_write_ = std::min(fastest_write_, run_.world.now() - began);
+      SuperviseLater();
+    });
   }
 
   void SuperviseLater() {
@@ -208,6 +222,7 @@ class QueueRound {
   }
 
   void Supervise() {
+    if (std::exchange(is_race_due_, false)) return Race();
     const auto has_elements = [this](const std::string& key) {
       const KeyState state = StateOf(key);
       return state != nullptr && state->fields.type == type_ && !state->fields.list->empty();
@@ -251,6 +266,9 @@ class QueueRound {
                                    kv::ValueType::kSortedSet, kv::ValueType::kStream});
   // Such a round must only end, because the cluster may take long to heal.
   const bool began_under_faults_ = run_.safety_phase;
+  const bool races_ = random_.Chance(1, 2);
+  bool is_race_due_ = false;
+  Duration fastest_write_ = std::chrono::milliseconds(50);
   std::vector<std::string> keys_;
   bool has_own_keys_ = false;
   Caller producer_{context_};

@@ -9,6 +9,7 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
+#include "flotilla/v1/auth.pb.h"
 #include "tests/simulation/store/callers/caller.h"
 #include "tests/simulation/store/model/resp_text.h"
 
@@ -38,9 +39,18 @@ class ChannelTrial : public std::enable_shared_from_this<ChannelTrial> {
     bool is_received = false;
   };
 
-  // Either side is often root, so that a user who may only read or only write gets that far.
+  // Users who may only read or only write are rare, so they come first. They need root as a
+  // partner.
   const Login& DrawLogin() {
-    return random_.Chance(1, 2) ? context_.logins[0] : caller_.endpoint.login;
+    if (random_.Chance(1, 2)) return context_.logins[0];
+    for (const Login& login : context_.logins) {
+      const auto may = [&](v1::Permission permission) {
+        return context_.access.newest().Grant(login.user, {{permission, prefix_}});
+      };
+      if (context_.run.safety_phase && may(v1::PERMISSION_READ) != may(v1::PERMISSION_WRITE))
+        return login;
+    }
+    return caller_.endpoint.login;
   }
 
   void Send(RedisClient& client, const std::vector<Words>& commands,
@@ -213,6 +223,7 @@ class ChannelTrial : public std::enable_shared_from_this<ChannelTrial> {
   Caller& caller_;
   CallerContext& context_ = caller_.context;
   Random& random_ = caller_.random;
+  const std::string prefix_ = kKeyPrefixes[random_.Below(std::size(kKeyPrefixes))];
   const Endpoint at_subscriber_{caller_.endpoint.node, DrawLogin()};
   const Endpoint at_publisher_{caller_.AnyNode(), DrawLogin()};
   const std::shared_ptr<RedisClient> subscriber_ =
@@ -220,7 +231,6 @@ class ChannelTrial : public std::enable_shared_from_this<ChannelTrial> {
   const std::shared_ptr<RedisClient> publisher_ =
       context_.ports.Connect(at_publisher_, random_.Chance(1, 2));
   const std::string kind_ = random_.Pick<std::string>({"", "p", "s"});
-  const std::string prefix_ = kKeyPrefixes[random_.Below(std::size(kKeyPrefixes))];
   const std::string channel_ = absl::StrCat(prefix_, random_.Next(), ".");
   uint64_t steps_left_ = random_.Between(1, context_.run.safety_phase ? 6 : 2);
   UserCall reading_;
@@ -233,8 +243,9 @@ class ChannelTrial : public std::enable_shared_from_this<ChannelTrial> {
 }  // namespace
 
 std::vector<Action> ChannelActions() {
-  return {{"channel", Feature::kChannels, 12,
-           [](Caller& caller) { std::make_shared<ChannelTrial>(caller)->Start(); }}};
+  const auto perform = [](Caller& caller) { std::make_shared<ChannelTrial>(caller)->Start(); };
+  return {{"channel", Feature::kChannels, 12, perform},
+          {"channel of a user", Feature::kUsers, 8, perform}};
 }
 
 }  // namespace flotilla::simulation::store
