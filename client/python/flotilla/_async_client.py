@@ -112,7 +112,7 @@ class AsyncClient:
                            end: Data | None = None, timeout: Duration | None = None) -> int:
         """Deletes page by page, and returns the number of keys. It is not atomic.
 
-        A page whose response is lost is deleted again, and the number is then too low.
+        If the response for a page is lost, the call fails with the outcome UNKNOWN.
         """
         request, deleted = KeyRange.of(prefix, start, end)._asdict(), 0
         if not any(request.values()):

@@ -27,7 +27,9 @@ _PATIENCE_SECONDS_MAX = 30.0
 _ATTEMPTS_AT_ONCE = 1024
 # Renewals must not queue behind other calls, and waiting locks must not hold those up.
 _UNQUEUED = ("renew_lease", "revoke_lease", "lock")
-_WRITES_OUTSIDE_SESSIONS = ("delete_range", "revoke_lease")
+# If a repeat succeeded, a delayed first attempt could delete what the caller writes afterwards.
+_UNREPEATABLE = "delete_range"
+_WRITES_OUTSIDE_SESSIONS = (_UNREPEATABLE, "revoke_lease")
 # The session stores these as the write's result, so no earlier attempt has had another.
 _STORED_FAILURES = ("NOT_A_NUMBER", "NUMBER_OVERFLOW", "VALUE_TOO_LARGE")
 
@@ -50,7 +52,7 @@ class Core:
 
     async def call(self, name: str, request: Fields, timeout: Duration | None, *,
                    written_key: bytes | None = None, patience: float = PATIENCE_SECONDS) -> Any:
-        """A call with `written_key` runs in a session. All others must be safe to repeat.
+        """A call with `written_key` runs in a session.
 
         The response's `is_repeat` says whether an earlier attempt may have had an effect.
         """
@@ -182,6 +184,8 @@ class _Call:
     async def _attempt(self) -> Any:
         self._has_begun = True
         connection, patience = await self._retries.connect(), self._retries.patience
+        if self._name == _UNREPEATABLE:
+            patience = _PATIENCE_SECONDS_MAX
         if self._key is not None and self._write is None:
             self._write = await self._core.sessions.begin_write(connection, self._key, patience)
         header: Fields = {"timeout_ms": milliseconds(min(patience, self._deadline - now()))}
@@ -211,7 +215,9 @@ class _Call:
             self._write = None
             # In another session, a write that has been applied would be applied again.
             return self._outcome is Outcome.NOT_APPLIED
-        return self._retries.may_follow(error) and self._outcome is not Outcome.APPLIED
+        is_safe = self._outcome is Outcome.NOT_APPLIED or (
+            self._outcome is Outcome.UNKNOWN and self._name != _UNREPEATABLE)
+        return self._retries.may_follow(error) and is_safe
 
     def _explain_timeout(self) -> FlotillaError:
         if not self._has_begun:

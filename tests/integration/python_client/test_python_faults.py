@@ -339,3 +339,12 @@ def test_a_watch_follows_its_client_to_a_restored_cluster(
             client.put("k", "new")
             with pytest.raises(flotilla.Compacted, match="before a restore"):
                 wait_until(lambda: watch.next(30).events, "the watch notices the restore", 20)
+
+
+def test_a_range_delete_that_may_still_arrive_is_not_repeated(
+        proxy: Proxy, proxied: Client) -> None:
+    """After a successful repeat, the first attempt would delete the caller's next writes."""
+    proxy.losses["delete_range"] = 1
+    assert failure_of(proxied.delete_range, "k") == (flotilla.Unavailable, Outcome.UNKNOWN)
+    header, = proxy.headers("delete_range")
+    assert header.timeout_ms > 1000
