@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"regexp"
+	"strconv"
 	"strings"
 	"time"
 
@@ -161,6 +163,22 @@ func (e *Error) isTransient() bool {
 // isResult reports whether a write ran and failed, which settles its earlier attempts too.
 func (e *Error) isResult() bool {
 	return e.Reason == ErrNotANumber || e.Reason == ErrNumberOverflow || e.Reason == ErrValueTooLarge
+}
+
+// Only this text of gRPC tells a node's --max-message-size.
+var messageLimit = regexp.MustCompile(`Received message larger than max \(\d+ vs\. (\d+)\)`)
+
+// ofRequest returns what the failure of a stream means for a request of this size. Repeating one
+// that the node cannot receive would only end the next stream too.
+func (e *Error) ofRequest(size int) *Error {
+	// A request that comes this close to the limit is also far above --max-command-size.
+	const headerBytes = 1 << 10
+	if match := messageLimit.FindStringSubmatch(e.Message); match != nil {
+		if limit, _ := strconv.Atoi(match[1]); size+headerBytes > limit {
+			return invalid("the request has %d bytes, and --max-message-size is %d", size, limit)
+		}
+	}
+	return e
 }
 
 func decodeError(w *wire.Error) *Error {

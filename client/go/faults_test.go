@@ -196,3 +196,30 @@ func TestRestoredClusterReplacesOneThatStillRuns(t *testing.T) {
 	eventually(t, "the holder notices", func() bool { return lock.Err() != nil })
 	matches(t, lock.Err(), ErrLeaseNotFound)
 }
+
+func TestSmallMessagesFailOnlyTheRequestThatIsTooLarge(t *testing.T) {
+	c, large := connect(t, Config{}), make([]byte, 4<<20)
+	parallel(50, func(i int) {
+		if i == 25 {
+			matches(t, errorOf(c.Put(ctx, "beside", large)), ErrInvalidRequest)
+		}
+		must(c.Increment(ctx, "beside", 1))
+	})
+	equal(t, text(c, "beside"), "50")
+	matches(t, errorOf(pull(t, c.Scan(ctx, Range{Start: string(large)}))()), ErrInvalidRequest)
+}
+
+func TestSmallMessagesDoNotStallAWatch(t *testing.T) {
+	c := connect(t, Config{})
+	var appends []Op
+	for _, key := range fill(c, "{large}", 8, 500_000) {
+		appends = append(appends, OpAppend(key, []byte("x")))
+	}
+	next := pull(t, c.Watch(within(t, 30*time.Second), Prefix("{large}"), WatchOptions{}))
+	_, err := next()
+	must(c.Batch(ctx, appends...))
+	for err == nil {
+		_, err = next()
+	}
+	matches(t, err, ErrInvalidRequest)
+}

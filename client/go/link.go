@@ -197,7 +197,7 @@ func (l *link) fail(why *Error) *Error {
 		l.cancel()
 		for id, c := range l.pending {
 			if id <= l.lastSentID {
-				c.reply <- reply{err: why.withOutcome(Unknown)}
+				c.reply <- reply{err: why.withOutcome(Unknown).ofRequest(len(c.encoded))}
 			} else {
 				c.reply <- reply{err: why}
 			}

@@ -2,6 +2,7 @@ package flotilla
 
 import (
 	"context"
+	"strings"
 	"time"
 
 	"google.golang.org/grpc"
@@ -88,8 +89,10 @@ func (s *stream) receive(response proto.Message) *Error {
 	case !inTime:
 		s.growPatience()
 		return unreachable("%s does not answer", s.source.address)
+	case strings.Contains(err.Error(), "Sent message larger"): // resuming would fail in the same way
+		return invalid("%s needs a higher --max-message-size", s.source.address).withCause(err)
 	}
-	return decodeStatus(s.source.address, err)
+	return decodeStatus(s.source.address, err).ofRequest(proto.Size(s.request))
 }
 
 // close ends the current call. A further next resumes with a new one.

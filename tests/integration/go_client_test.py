@@ -25,6 +25,7 @@ PATH = f"{os.environ['PATH']}:/usr/local/go/bin:/usr/lib/go/bin"
 # Each kind of cluster runs the Go tests whose names begin like this.
 HEALTHY, FAULTS = "Test(Keys|Txn|Watch|Lease|Lock)", "TestFault"
 LOGINS, OLD_CLUSTER, RESTORE = "TestLogin", "TestOldCluster", "TestRestore"
+SMALL = "TestSmallMessages"
 
 MakeCluster = Callable[..., GrpcCluster]
 pytestmark = pytest.mark.skipif(
@@ -112,7 +113,7 @@ def tests(tmp_path_factory: pytest.TempPathFactory) -> pathlib.Path:
 def test_every_go_test_gets_a_cluster() -> None:
     sources = [file.read_text(encoding="utf-8") for file in LIBRARY.glob("*_test.go")]
     tagged = "".join(text for text in sources if text.startswith("//go:build cluster"))
-    left_out = rf"func (?!{HEALTHY}|{FAULTS}|{LOGINS}|{OLD_CLUSTER}|{RESTORE})Test\w*"
+    left_out = rf"func (?!{HEALTHY}|{FAULTS}|{LOGINS}|{OLD_CLUSTER}|{RESTORE}|{SMALL})Test\w*"
     assert [found[0] for found in re.finditer(left_out, tagged)] == ["func TestMain"]
 
 
@@ -122,6 +123,11 @@ def test_healthy_cluster(tests: pathlib.Path, make_cluster: MakeCluster) -> None
 
 def test_faults(tests: pathlib.Path, cluster: GrpcCluster) -> None:
     Operator(cluster).run(tests, FAULTS)
+
+
+def test_small_messages(tests: pathlib.Path, make_cluster: MakeCluster) -> None:
+    flags = ["--max-message-size=3MiB", "--max-command-size=1MiB", "--max-value-size=512KiB"]
+    Operator(make_cluster(1, flags).start()).run(tests, SMALL)
 
 
 def test_old_cluster(tests: pathlib.Path, make_cluster: MakeCluster, program: pathlib.Path) -> None:

@@ -13,6 +13,7 @@ import itertools
 import math
 import os
 import queue
+import re
 import threading
 from collections.abc import AsyncGenerator, Callable, Iterator
 from typing import Any
@@ -37,6 +38,8 @@ _OPTIONS = [
 ]
 # No node takes a larger request. One that gRPC refuses would break the stream for all callers.
 _REQUEST_BYTES_MAX = 9 << 20
+# Only this text of gRPC tells a node's --max-message-size.
+_MESSAGE_LIMIT = re.compile(r"Received message larger than max \(\d+ vs\. (\d+)\)")
 _BATCH_BYTES, _BATCH_ITEMS = 1 << 20, 1024
 _SLOWEST_BYTES_PER_SECOND = 1 << 20
 _WATCH_CREDIT = 4
@@ -52,16 +55,24 @@ def check_process(owner: int) -> None:
                            'with the "spawn" or "forkserver" method', "FORKED")
 
 
-def _batches(outbox: queue.SimpleQueue[bytes]) -> Iterator[bytes]:
-    """Joins the messages that are waiting, which joins their repeated fields. b"" ends it."""
-    while first := outbox.get():
-        parts, size = [first], len(first)
-        while size < _BATCH_BYTES and len(parts) < _BATCH_ITEMS and not outbox.empty():
-            parts.append(outbox.get())
-            if not parts[-1]:
-                return
-            size += len(parts[-1])
-        yield b"".join(parts)
+class _Request:
+    def __init__(self, method: str, fields: Fields) -> None:
+        self.data = encode(f"{method}Request", fields)
+        self.size = len(self.data)
+        if self.size > _REQUEST_BYTES_MAX:
+            raise InvalidRequest(f"a request of {self.size} bytes is too large for any node")
+
+
+def _batches(outbox: queue.SimpleQueue[_Request | None]) -> Iterator[bytes]:
+    """Joins the messages that are waiting, which joins their repeated fields. None ends it."""
+    parts, size = [], 0
+    while request := outbox.get():
+        parts.append(request.data)
+        size += len(parts[-1])
+        if size >= _BATCH_BYTES or len(parts) == _BATCH_ITEMS or outbox.empty():
+            if size:
+                yield b"".join(parts)
+            parts, size = [], 0
 
 
 class Connection:
@@ -80,7 +91,7 @@ class Connection:
         self._channel = (
             grpc.secure_channel(target, grpc.ssl_channel_credentials(*identity.tls), _OPTIONS)
             if identity.tls else grpc.insecure_channel(target, _OPTIONS))
-        self._outboxes: dict[str, queue.SimpleQueue[bytes]] = {}
+        self._outboxes: dict[str, queue.SimpleQueue[_Request | None]] = {}
         self._inboxes: dict[int, asyncio.Queue[Any]] = {}
         self._ids = itertools.count(1)
         self._bytes_under_way = 0
@@ -93,39 +104,41 @@ class Connection:
         if name == "scan":  # A Pipeline scans only one shard.
             return await self.first_response("KvService", "Scan", request, patience)
         with self._inbox() as number:
-            data = encode("PipelineRequest", {"operations": [{"id": number, name: request}]})
-            if len(data) > _REQUEST_BYTES_MAX:
-                raise InvalidRequest(f"a request of {len(data)} bytes is too large for any node")
-            self._send("KvService", "Pipeline", "id", data)
-            self._bytes_under_way += len(data)
+            sent = _Request("Pipeline", {"operations": [{"id": number, name: request}]})
+            self._outbox("KvService", "Pipeline", "id").put(sent)
+            self._bytes_under_way += sent.size
             try:
                 transfer = self._bytes_under_way / _SLOWEST_BYTES_PER_SECOND
-                return getattr(await self._receive(number, patience + transfer), name)
+                return getattr(await self._receive(number, patience + transfer, sent.size), name)
             finally:
-                self._bytes_under_way -= len(data)
+                self._bytes_under_way -= sent.size
+                # Requests that nobody waits for would pile up while a node is slow or paused.
+                sent.data = b""
 
     async def first_response(self, service: str, method: str, request: Fields,
                              patience: float) -> Any:
         with self._inbox() as number:
+            sent = _Request(method, request)
             call = self._channel.unary_stream(f"/flotilla.v1.{service}/{method}")(
-                encode(f"{method}Request", request), metadata=self._metadata)
+                sent.data, metadata=self._metadata)
             deliver = self._inboxes[number].put_nowait
             try:
                 self._start_reader(call, method, deliver, deliver)
-                return await self._receive(number, patience)
+                return await self._receive(number, patience, sent.size)
             finally:
                 call.cancel()
 
     async def watch(self, request: Fields, patience: float) -> AsyncGenerator[Any, None]:
         """Yields the responses of a watch until it fails."""
         with self._inbox() as number:
-            def command(**action: object) -> None:
-                self._send("WatchService", "WatchMany", "watch_id", encode(
-                    "WatchManyRequest", {"commands": [{"watch_id": number, **action}]}))
+            def command(**action: object) -> int:
+                sent = _Request("WatchMany", {"commands": [{"watch_id": number, **action}]})
+                self._outbox("WatchService", "WatchMany", "watch_id").put(sent)
+                return sent.size
 
-            command(create={"request": request, "credit": _WATCH_CREDIT})
+            size = command(create={"request": request, "credit": _WATCH_CREDIT})
             try:
-                yield (await self._receive(number, patience)).response
+                yield (await self._receive(number, patience, size)).response
                 patience += request["progress_interval_ms"] / 1000
                 while True:
                     command(credit=1)
@@ -146,7 +159,7 @@ class Connection:
         for inbox in self._inboxes.values():
             inbox.put_nowait(why)
         for outbox in self._outboxes.values():
-            outbox.put(b"")
+            outbox.put(None)
         self._channel.close()
         del self._channel, _owners[self]
 
@@ -165,14 +178,17 @@ class Connection:
             if self._is_retired:
                 self.retire()
 
-    async def _receive(self, number: int, patience: float) -> Any:
+    async def _receive(self, number: int, patience: float, request_bytes: int = 0) -> Any:
         try:
             with time_limit(patience):
                 result = await self._inboxes[number].get()
         except TimeoutError:
             result = Unavailable(f"{self.address} does not answer", "DEADLINE_EXCEEDED")
         if isinstance(result, FlotillaError):
-            # The failure of a stream says nothing about the operations that it carried.
+            if (limit := _MESSAGE_LIMIT.search(result.message)) and request_bytes > int(limit[1]):
+                raise InvalidRequest(f"a request of {request_bytes} bytes is too large for "
+                                     f"{self.address}, whose --max-message-size is {limit[1]}")
+            # Otherwise the failure of a stream says nothing about the operations that it carried.
             error = copy.copy(result)
             error.outcome = Outcome.UNKNOWN
             raise error
@@ -181,7 +197,9 @@ class Connection:
             raise from_node(result.error)
         return result
 
-    def _send(self, service: str, method: str, id_field: str, data: bytes) -> None:
+    def _outbox(self, service: str, method: str,
+                id_field: str) -> queue.SimpleQueue[_Request | None]:
+        """Opens the method's stream if necessary."""
         def deliver(response: Any) -> None:
             for result in response.results:
                 if inbox := self._inboxes.get(getattr(result, id_field)):
@@ -192,7 +210,7 @@ class Connection:
             call = self._channel.stream_stream(f"/flotilla.v1.{service}/{method}")(
                 _batches(outbox), metadata=self._metadata)
             self._start_reader(call, method, deliver, self.close)
-        self._outboxes[method].put(data)
+        return self._outboxes[method]
 
     def _start_reader(self, call: Iterator[bytes], method: str, deliver: Callable[[Any], None],
                       end: Callable[[FlotillaError], None]) -> None:

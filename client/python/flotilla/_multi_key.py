@@ -9,18 +9,22 @@ from collections.abc import AsyncIterator, Iterable
 
 from ._calls import Core
 from ._codec import Fields
+from ._errors import InvalidRequest
 from ._handles import Handle
 from ._timing import Duration
 from ._values import Condition, Entry, Op, OpResult, TxnResult, decode_entry, entry_of, expect
 
-_PAGE_SIZE_MAX = 1000
+# The library checks these itself: a request with very many fields ends the stream for all callers.
+_PAGE_SIZE_MAX, _TXN_ITEMS_MAX = 1000, 4096
 
 
 async def get_many(core: Core, keys: list[bytes], timeout: Duration | None, *,
                    snapshot: bool = False, consistency: int | None = None) -> list[Entry | None]:
+    if snapshot and len(keys) > _PAGE_SIZE_MAX:
+        raise InvalidRequest(f"a snapshot read has at most {_PAGE_SIZE_MAX} keys, not {len(keys)}")
     entries: list[Entry | None] = []
     while len(entries) < len(keys):
-        some = keys if snapshot else keys[len(entries):len(entries) + _PAGE_SIZE_MAX]
+        some = keys[len(entries):len(entries) + _PAGE_SIZE_MAX]
         response = await core.call("snapshot_get" if snapshot else "batch_get",
                                    {"keys": some, "consistency": consistency}, timeout)
         entries += [entry_of(item.row) for _, item in zip(some, response.items, strict=True)]
@@ -33,7 +37,10 @@ async def txn(core: Core, conditions: Iterable[Condition], then: Iterable[Op],
     request = {"conditions": [expect(Condition, each)._fields for each in conditions],
                "then": [{op._name: op._fields} for op in then],
                "otherwise": [{op._name: op._fields} for op in otherwise]}
-    if not any(request.values()):
+    if (items := max(map(len, request.values()))) > _TXN_ITEMS_MAX:
+        raise InvalidRequest(f"a transaction has at most {_TXN_ITEMS_MAX} conditions and as many "
+                             f"operations, not {items}")
+    if not items:
         return TxnResult(True, [])
     written = (op._fields["key"] for op in (*then, *otherwise) if op._name != "get")
     response = await core.call("txn", request, timeout, written_key=next(written, None))

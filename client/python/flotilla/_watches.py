@@ -13,7 +13,7 @@ from typing import Any, Generic, Self, TypeVar
 
 from ._calls import PATIENCE_SECONDS, Core, Retries
 from ._codec import Fields
-from ._errors import ClientClosed, Compacted, FlotillaError, Outcome
+from ._errors import ClientClosed, Compacted, FlotillaError, InvalidRequest, Outcome
 from ._handles import Handle
 from ._timing import Duration, now, wait_at_most, wait_seconds
 from ._values import Entry, decode_entry
@@ -160,6 +160,10 @@ class AsyncWatch(Handle, Generic[T]):
             try:
                 await self._follow()
             except Exception as error:
+                # Resuming would end the stream again. gRPC does not say which watch is the cause.
+                if isinstance(error, FlotillaError) and "Sent message larger" in error.message:
+                    return self._stop(InvalidRequest(
+                        f"the events of a watch need a higher --max-message-size: {error.message}"))
                 if not isinstance(error, FlotillaError) or not self._may_resume(error):
                     return self._stop(error)
                 self._last_error = error

@@ -3,9 +3,12 @@
 import asyncio
 import concurrent.futures
 import contextlib
+import gc
+import os
 import pathlib
 import signal
 import threading
+import tracemalloc
 from collections.abc import Callable, Iterator
 from typing import Any
 
@@ -19,6 +22,8 @@ from flotilla import AsyncClient, Client, Op, Outcome
 from python_client.proxy import Proxy
 from releases.test_released_data import FLAGS, RECORDINGS, Store, unpack
 from web import tool
+
+SMALL_MESSAGES = ["--max-message-size=3MiB", "--max-command-size=1MiB", "--max-value-size=512KiB"]
 
 
 @pytest.fixture
@@ -348,3 +353,46 @@ def test_a_range_delete_that_may_still_arrive_is_not_repeated(
     assert failure_of(proxied.delete_range, "k") == (flotilla.Unavailable, Outcome.UNKNOWN)
     header, = proxy.headers("delete_range")
     assert header.timeout_ms > 1000
+
+
+def test_a_request_above_a_lowered_message_limit_fails_alone(
+        make_cluster: Callable[..., GrpcCluster]) -> None:
+    async def main() -> None:
+        async with AsyncClient(node.client, timeout=30) as aio:
+            others = asyncio.gather(*(aio.increment("n") for _ in range(50)))
+            for call in (aio.increment, aio.watch, lambda key: anext(aio.scan(start=key))):
+                with pytest.raises(flotilla.InvalidRequest, match="max-message-size.*NOT_APPLIED"):
+                    await call(bytes(4 << 20))
+            assert sorted(await others) == list(range(1, 51))
+
+    node, = make_cluster(1, SMALL_MESSAGES).start().nodes
+    asyncio.run(main())
+
+
+def test_a_watch_reports_events_above_a_lowered_message_limit(
+        make_cluster: Callable[..., GrpcCluster]) -> None:
+    keys = [f"{{large}}{number}" for number in range(8)]
+    with Client(make_cluster(1, SMALL_MESSAGES).start().nodes[0].client, timeout=30) as client:
+        for key in keys:
+            client.put(key, bytes(500_000))
+        with client.watch(prefix="{large}") as watch:
+            client.batch(Op.append(key, "x") for key in keys)
+            with pytest.raises(flotilla.InvalidRequest, match="max-message-size"):
+                wait_until(lambda: watch.next(20).events, "the watch fails", 20)
+
+
+def test_requests_that_have_timed_out_do_not_pile_up_for_a_paused_node(
+        make_cluster: Callable[..., GrpcCluster]) -> None:
+    node, = make_cluster(1, ONE_SHARD).start().nodes
+    with Client(node.client, timeout=30) as client:
+        client.put("k", "v")
+        node.process.send_signal(signal.SIGSTOP)
+        os.waitpid(node.process.pid, os.WUNTRACED)
+        tracemalloc.start()
+        try:
+            for _ in range(60):
+                failure_of(client.put, "k", bytes(1_000_000), timeout=0.01)
+            gc.collect()
+            assert tracemalloc.get_traced_memory()[0] < 20_000_000
+        finally:
+            tracemalloc.stop()
