@@ -190,11 +190,10 @@ func TestRestoredClusterReplacesOneThatStillRuns(t *testing.T) {
 
 	isRestored.Store(true)
 	eventually(t, "the client moves", func() bool { return text(c, "n") == "1" })
+	matches(t, lock.Err(), ErrLeaseLost, ErrLeaseNotFound)
 	equal(t, must(next()).Value, "1")
 	equal(t, must(c.Increment(ctx, "n", 1)), 2)
 	equal(t, must(next()).Value, "2")
-	eventually(t, "the holder notices", func() bool { return lock.Err() != nil })
-	matches(t, lock.Err(), ErrLeaseNotFound)
 }
 
 func TestSmallMessagesFailOnlyTheRequestThatIsTooLarge(t *testing.T) {

@@ -22,6 +22,8 @@ type Lease struct {
 	ctx    context.Context
 	end    context.CancelCauseFunc
 
+	cluster uint64 // the id of the one that granted it
+
 	mu        sync.Mutex
 	renewedAt time.Time // when the last successful renewal was sent
 	fence     Condition // a lock's renewals also check its key
@@ -46,7 +48,7 @@ func (c *Client) Grant(ctx context.Context, key string, ttl time.Duration) (*Lea
 			r.last = leaseLost("granting the lease took more than half of its TTL")
 			continue
 		}
-		l.id = result.GetGrantLease().GetLeaseId()
+		l.id, l.cluster = result.GetGrantLease().GetLeaseId(), c.clusterID()
 		l.ctx, l.end = context.WithCancelCause(context.Background())
 		if !c.spawn(l.keepAlive) {
 			return nil, clientClosed()
@@ -68,6 +70,10 @@ func (l *Lease) Context() context.Context { return l.ctx }
 func (l *Lease) Err() error {
 	if l.timeLeft() <= 0 {
 		l.end(leaseLost("the lease was not renewed in time"))
+	}
+	// A restored cluster has no leases, and gives their locks to others at once.
+	if l.cluster != l.client.clusterID() {
+		l.endIfGone(ErrLeaseNotFound)
 	}
 	return context.Cause(l.ctx)
 }
@@ -119,12 +125,9 @@ func (l *Lease) age() time.Duration {
 func (l *Lease) timeLeft() time.Duration { return l.ttl*9/10 - l.age() }
 
 func (l *Lease) keepAlive() {
-	cluster := l.client.clusterID()
 	for l.Err() == nil {
 		pause := l.ttl/3 - l.age()
-		// A restored cluster has no leases, and gives their locks to others at once.
-		if current := l.client.clusterID(); pause <= 0 || current != cluster {
-			cluster = current
+		if pause <= 0 {
 			l.renew()
 			pause = l.ttl / 20
 		}

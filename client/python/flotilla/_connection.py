@@ -102,7 +102,7 @@ class Connection:
         """Sends an operation of a Pipeline. Large requests extend `patience`, in seconds."""
         self.unserved_since = min(self.unserved_since, now())
         if name == "scan":  # A Pipeline scans only one shard.
-            return await self.first_response("KvService", "Scan", request, patience)
+            return await self._first_response("KvService", "Scan", request, patience)
         with self._inbox() as number:
             sent = _Request("Pipeline", {"operations": [{"id": number, name: request}]})
             self._outbox("KvService", "Pipeline", "id").put(sent)
@@ -115,8 +115,16 @@ class Connection:
                 # Requests that nobody waits for would pile up while a node is slow or paused.
                 sent.data = b""
 
-    async def first_response(self, service: str, method: str, request: Fields,
-                             patience: float) -> Any:
+    async def shard_map(self, patience: float) -> Any:
+        return await self._first_response("ClusterService", "GetShardMap", {}, patience)
+
+    def open_pipeline(self) -> None:
+        """Without a stream to fail, gRPC would reconnect unnoticed, perhaps to another cluster."""
+        if not self.failure:
+            self._outbox("KvService", "Pipeline", "id")
+
+    async def _first_response(self, service: str, method: str, request: Fields,
+                              patience: float) -> Any:
         with self._inbox() as number:
             sent = _Request(method, request)
             call = self._channel.unary_stream(f"/flotilla.v1.{service}/{method}")(

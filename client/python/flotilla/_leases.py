@@ -30,6 +30,7 @@ class AsyncLease(Handle):
     def __init__(self, core: Core, key: bytes, lease_id: bytes, ttl: float, sent_at: float) -> None:
         self.id = lease_id
         self._core, self._key, self._ttl, self._renewed_at = core, key, ttl, sent_at
+        self._cluster_id = core.nodes.cluster_id
         self._token = 0  # the fencing token, once the lease holds a lock
         # Other threads read `lost`, and a late renewal must not undo a loss that they have seen.
         self._mutex = threading.Lock()
@@ -111,7 +112,11 @@ class AsyncLease(Handle):
 
     def _time_left(self) -> float:
         left = self._renewed_at + _LOST_AFTER * self._ttl - now()
-        return 0.0 if self._ended.is_set() else max(0.0, left)
+        return 0.0 if self._ended.is_set() or self._is_of_old_cluster() else max(0.0, left)
+
+    def _is_of_old_cluster(self) -> bool:
+        """A restored cluster has no leases, and gives their locks to others at once."""
+        return self._cluster_id != self._core.nodes.cluster_id
 
     def _check_held(self) -> None:
         if self._core.is_closing:
@@ -124,6 +129,8 @@ class AsyncLease(Handle):
     def _end(self, loss: LeaseLost | None = None) -> None:
         if self._ended.is_set():
             return
+        if self._is_of_old_cluster():
+            loss = LeaseLost("the client has moved to a restored cluster")
         self._loss = loss or (LeaseLost("the lease was not renewed in time") if self.lost else None)
         self._ended.set()
         self._renewals.cancel()
@@ -150,6 +157,7 @@ class AsyncLease(Handle):
         loss = None
         while left := self.time_left:
             if (pause := self._renewed_at + _RENEW_AFTER * self._ttl - now()) > 0:
+                self._core.nodes.keep_up()
                 # The event loop's timers stand still while the machine is suspended.
                 await asyncio.sleep(min(pause, 1))
                 continue

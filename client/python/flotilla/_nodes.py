@@ -1,6 +1,7 @@
 """Chooses the node that gets a client's requests, and another when it fails."""
 
 import asyncio
+import contextlib
 import copy
 import math
 import random
@@ -18,19 +19,21 @@ _CONNECT_SECONDS = 10.0
 _ROUND_PAUSE_SECONDS = 0.05
 # For so long, an address that has been tried comes after the others.
 _AVOID_SECONDS = 30.0
+_REFRESH_SECONDS = 10.0
 
 
 class Nodes:
     def __init__(self, settings: Settings) -> None:
         self._settings = settings
-        self._cluster_id = 0
+        self.cluster_id = 0
         self._zones: dict[str, str] = {}  # by the addresses that the nodes advertise
         self._tried_at: dict[str, float] = {}
         self._current: Connection | None = None
         self._connections: weakref.WeakSet[Connection] = weakref.WeakSet()
         self._search: asyncio.Task[FlotillaError | None] | None = None
         self._dials: dict[str, asyncio.Task[None]] = {}
-        self._seek_zone_at = 0.0
+        self._refresh: asyncio.Task[None] | None = None
+        self._seek_zone_at = self._refresh_at = 0.0
         self._refusal: FlotillaError | None = None
         self._is_closed = False
         self._silence = Unavailable(f"no answer from {', '.join(settings.endpoints)}")
@@ -49,7 +52,18 @@ class Nodes:
             self._seek_zone_at = now() + _AVOID_SECONDS
             if self._zones.get(usable.address) != zone and zone in self._zones.values():
                 self._start_search()
+        self.keep_up()
         return usable
+
+    def keep_up(self) -> None:
+        """Reconnects in the background, and learns of new nodes before the known ones have left."""
+        if self._is_closed:
+            return
+        if (usable := self._usable()) is None:
+            self._start_search()
+        elif now() > self._refresh_at and (self._refresh is None or self._refresh.done()):
+            self._refresh_at = now() + _REFRESH_SECONDS
+            self._refresh = asyncio.create_task(self._refresh_addresses(usable))
 
     def replace(self, connection: Connection) -> None:
         """The connection serves other calls meanwhile, since the fault may be that of one shard."""
@@ -62,8 +76,8 @@ class Nodes:
             connection.close(ClientClosed("the client is closed"))
         for dial in self._dials.values():
             dial.cancel()
-        if self._search:
-            await asyncio.wait([self._search, *self._dials.values()])
+        if tasks := [task for task in (self._search, self._refresh, *self._dials.values()) if task]:
+            await asyncio.wait(tasks)
 
     def _usable(self) -> Connection | None:
         return self._current if self._current and not self._current.failure else None
@@ -107,8 +121,7 @@ class Nodes:
         identity, connection = self._settings.login.identity, None
         try:
             self._connections.add(connection := Connection(address, identity))
-            self._adopt(connection, await connection.first_response(
-                "ClusterService", "GetShardMap", {}, _CONNECT_SECONDS))
+            self._adopt(connection, await connection.shard_map(_CONNECT_SECONDS))
         except FlotillaError as error:
             is_renewed = isinstance(error, Unauthenticated) and self._settings.login.renew(identity)
             # From here, an advertised address may lead to some other server.
@@ -117,7 +130,7 @@ class Nodes:
             if isinstance(error, (Unauthenticated, ClientClosed)):
                 self._refusal = error
                 return
-            if error.reason == "UNREACHABLE" and not self._cluster_id:
+            if error.reason == "UNREACHABLE" and not self.cluster_id:
                 error.message += "; check the address, and " + (
                     "the TLS files" if identity.tls else "set FLOTILLA_CERTS if the node uses TLS")
             self.last_error = error
@@ -125,17 +138,30 @@ class Nodes:
             if connection and connection is not self._current:
                 connection.retire()
 
+    async def _refresh_addresses(self, connection: Connection) -> None:
+        with contextlib.suppress(FlotillaError):
+            shard_map = await connection.shard_map(_CONNECT_SECONDS)
+            if shard_map.cluster_id == self.cluster_id:
+                self._learn_addresses(shard_map)
+
+    def _learn_addresses(self, shard_map: Any) -> None:
+        self._refresh_at = now() + _REFRESH_SECONDS
+        self._zones = {node.client_address: node.zone for node in shard_map.nodes
+                       if node.client_address}
+
     def _adopt(self, connection: Connection, shard_map: Any) -> None:
-        if self._cluster_id not in (0, shard_map.cluster_id, shard_map.restored_from_cluster_id):
+        if not shard_map.cluster_id:
+            raise Unavailable(f"{connection.address} has not found its cluster yet", "NOT_READY")
+        if self.cluster_id not in (0, shard_map.cluster_id, shard_map.restored_from_cluster_id):
             raise Unavailable(f"{connection.address} does not belong to the cluster that this "
                               "client reached first")
-        if self._cluster_id not in (0, shard_map.cluster_id):
+        if self.cluster_id not in (0, shard_map.cluster_id):
             # Watches would otherwise stay with the original cluster, if that still runs.
             for other in set(self._connections) - {connection}:
                 other.close(Unavailable("the client has moved to a restored cluster"))
-        self._cluster_id = shard_map.cluster_id
-        self._zones = {node.client_address: node.zone for node in shard_map.nodes
-                       if node.client_address}
+        self.cluster_id = shard_map.cluster_id
+        self._learn_addresses(shard_map)
+        connection.open_pipeline()
         if self._current:
             self._current.retire()
         self._current, self._refusal, self.last_error = connection, None, self._silence

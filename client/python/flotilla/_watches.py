@@ -195,6 +195,7 @@ class AsyncWatch(Handle, Generic[T]):
                 parts = []
                 if now() - opened_at > 60:
                     self._retries.patience = 2 * PATIENCE_SECONDS
+                self._core.nodes.keep_up()
                 self._started.set()
                 if self._items:
                     self._filled.set()

@@ -19,7 +19,7 @@ class Proxy(grpc.GenericRpcHandler):
         self.node = node
         # By operation: how many results still break the stream, in place of arriving.
         self.losses: collections.Counter[str] = collections.Counter()
-        self.is_silent = False
+        self.is_silent, self.hides_nodes = False, True
         self.change_operation: Callable[[Any], None] = lambda _: None
         self.is_delivered: Callable[[Any], bool] = lambda _: True
         self.operations: list[Any] = []
@@ -45,7 +45,7 @@ class Proxy(grpc.GenericRpcHandler):
         context.add_callback(call.cancel)
         with contextlib.suppress(grpc.RpcError):
             for data in call:
-                if method.endswith("GetShardMap"):
+                if method.endswith("GetShardMap") and self.hides_nodes:
                     shard_map = api.cluster.GetShardMapResponse.FromString(data)
                     shard_map.ClearField("nodes")
                     data = shard_map.SerializeToString()

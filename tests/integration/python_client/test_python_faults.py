@@ -6,6 +6,7 @@ import contextlib
 import gc
 import os
 import pathlib
+import shutil
 import signal
 import threading
 import tracemalloc
@@ -396,3 +397,42 @@ def test_requests_that_have_timed_out_do_not_pile_up_for_a_paused_node(
             assert tracemalloc.get_traced_memory()[0] < 20_000_000
         finally:
             tracemalloc.stop()
+
+
+def test_an_idle_holder_notices_a_restore(make_cluster: Callable[..., GrpcCluster],
+                                          tmp_path: pathlib.Path) -> None:
+    old, new = (make_cluster(1, ONE_SHARD, tmp_path / name).start().nodes[0]
+                for name in ("old", "new"))
+    with Proxy(old) as proxy, Client(proxy.address, timeout=30) as client:
+        lock = client.lock("l", ttl=3600)
+        tool(old, "backup", "create", tmp_path / "backup")
+        tool(new, "backup", "restore", tmp_path / "backup")
+        proxy.node = new
+        old.kill()
+        with pytest.raises(flotilla.LeaseLost, match="restored"), lock:
+            assert lock.wait_lost(20)
+
+
+def test_a_client_that_has_only_scanned_refuses_another_cluster(
+        make_cluster: Callable[..., GrpcCluster]) -> None:
+    cluster = make_cluster(1, ONE_SHARD).start()
+    with Client(cluster.nodes[0].client, timeout=30) as client:
+        assert not list(client.scan())
+        cluster.stop()
+        shutil.rmtree(cluster.nodes[0].data)
+        cluster.start()
+        # The stream's end is the client's only sign that gRPC would connect to another process.
+        wait_until(lambda: client._inner._core.nodes._usable() is None, "the client notices", 10)
+        with pytest.raises(flotilla.Unavailable, match="does not belong"):
+            client.put("k", "v", timeout=2)
+
+
+def test_a_client_learns_of_nodes_while_it_is_connected(
+        proxy: Proxy, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(flotilla._nodes, "_REFRESH_SECONDS", 0)
+    with Client(proxy.address, timeout=30) as client, client.watch("k") as watch:
+        proxy.hides_nodes = False
+        wait_until(lambda: watch.next(30) and client._inner._core.nodes._zones,
+                   "the client has their addresses", 20)
+        proxy.is_silent = True
+        client.put("k", "v")
