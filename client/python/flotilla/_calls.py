@@ -7,6 +7,7 @@ import contextlib
 import copy
 import os
 import random
+import weakref
 from collections.abc import Callable, Coroutine
 from typing import Any
 
@@ -96,7 +97,9 @@ class Core:
 
     def _check_owner(self) -> None:
         loop = asyncio.get_running_loop()
-        self._owner = self._owner or (os.getpid(), loop)
+        if self._owner is None:
+            self._owner = os.getpid(), loop
+            weakref.finalize(self, self.nodes.abandon, *self._owner).atexit = False
         check_process(self._owner[0])
         if self._owner[1] is not loop:
             raise RuntimeError("an AsyncClient works only in the event loop of its first call")

@@ -116,7 +116,7 @@ class Watch(_Handle, Generic[T]):
         try:
             return self.next()
         except ClientClosed as error:
-            if error.reason == "FORKED":
+            if error.reason != ClientClosed.reason:
                 raise
             raise StopIteration from None
 

@@ -83,6 +83,7 @@ class Connection:
             check_process(owner)
         self.address, self.identity = address, identity
         self.failure: FlotillaError | None = None
+        self.closed = asyncio.Event()  # once gRPC has let go of the channel
         # When the first call began that has been followed by no result for any call.
         self.unserved_since = math.inf
         self._loop = asyncio.get_running_loop()
@@ -168,8 +169,17 @@ class Connection:
             inbox.put_nowait(why)
         for outbox in self._outboxes.values():
             outbox.put(None)
+        # gRPC waits for a message that is partly sent, which a paused node does not take.
+        try:
+            threading.Thread(target=self._close_channel, name="flotilla close", daemon=True).start()
+        except RuntimeError:  # Python 3.12 starts no threads at exit.
+            self._close_channel()
+
+    def _close_channel(self) -> None:
         self._channel.close()
         del self._channel, _owners[self]
+        with contextlib.suppress(RuntimeError):  # The event loop is closed.
+            self._loop.call_soon_threadsafe(self.closed.set)
 
     @contextlib.contextmanager
     def _inbox(self) -> Iterator[int]:

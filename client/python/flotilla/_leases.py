@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
-import threading
 from typing import Any, Self
 
 from . import _multi_key
@@ -33,7 +32,8 @@ class AsyncLease(Handle):
         self._cluster_id = core.nodes.cluster_id
         self._token = 0  # the fencing token, once the lease holds a lock
         # Other threads read `lost`, and a late renewal must not undo a loss that they have seen.
-        self._mutex = threading.Lock()
+        # With a mutex, a signal handler that releases the lease could deadlock.
+        self._has_run_out = False
         self._ended = asyncio.Event()
         self._loss: LeaseLost | None = None
         self._revocation: asyncio.Task[Any] | None = None
@@ -44,8 +44,11 @@ class AsyncLease(Handle):
     @property
     def time_left(self) -> float:
         """For how many seconds the holder may rely on the lease without another renewal."""
-        with self._mutex:
-            return self._time_left()
+        left = self._renewed_at + _LOST_AFTER * self._ttl - now()
+        if left <= 0:
+            self._has_run_out = True
+        is_over = self._has_run_out or self._ended.is_set() or self._is_of_old_cluster()
+        return 0.0 if is_over else left
 
     @property
     def lost(self) -> bool:
@@ -109,10 +112,6 @@ class AsyncLease(Handle):
             except LeaseLost:
                 return await cls._grant(core, key, ttl, max(deadline - now(), 0.001))
         return cls(core, key, granted.lease_id, ttl, sent_at)
-
-    def _time_left(self) -> float:
-        left = self._renewed_at + _LOST_AFTER * self._ttl - now()
-        return 0.0 if self._ended.is_set() or self._is_of_old_cluster() else max(0.0, left)
 
     def _is_of_old_cluster(self) -> bool:
         """A restored cluster has no leases, and gives their locks to others at once."""
@@ -178,9 +177,8 @@ class AsyncLease(Handle):
                                          left, patience=min(PATIENCE_SECONDS, self._ttl / 4))
         if not response.succeeded:
             raise LeaseLost(_KEY_IS_GONE, "LOCK_LOST")
-        with self._mutex:
-            if self._time_left():
-                self._renewed_at = sent_at
+        if not self.lost:
+            self._renewed_at = sent_at
 
 
 class AsyncLock(AsyncLease):

@@ -9,7 +9,7 @@ from collections.abc import Callable, Coroutine
 from typing import Any, TypeVar
 
 from ._connection import check_process
-from ._errors import ClientClosed
+from ._errors import ClientClosed, Outcome
 
 T = TypeVar("T")
 
@@ -42,6 +42,10 @@ class LoopThread:
             if task and not task.cancel() and not task.exception() and undo:
                 undo(task.result())
 
+        if self._is_current() and self.post(begin):
+            raise ClientClosed("a finalizer or callback on a client's own thread cannot wait for a "
+                               "call, which goes on in the background", "REENTRANT_CALL",
+                               Outcome.UNKNOWN)
         try:
             finished = done.get() if self.post(begin) else None
         except BaseException:
@@ -63,8 +67,12 @@ class LoopThread:
 
     def close(self) -> None:
         self.stop()
-        if self._process == os.getpid():
+        if self._process == os.getpid() and not self._is_current():
             self._thread.join()
+
+    def _is_current(self) -> bool:
+        """The garbage collector runs the program's finalizers on any thread, also on this one."""
+        return self._process != 0 and threading.current_thread() is self._thread
 
     def _is_inherited(self) -> bool:
         return self._process not in (0, os.getpid())

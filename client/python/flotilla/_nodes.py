@@ -4,6 +4,7 @@ import asyncio
 import contextlib
 import copy
 import math
+import os
 import random
 import weakref
 from typing import Any
@@ -11,7 +12,7 @@ from typing import Any
 from ._connection import Connection
 from ._errors import ClientClosed, FlotillaError, Unauthenticated, Unavailable
 from ._settings import Settings
-from ._timing import now
+from ._timing import now, wait_at_most
 
 # The next address is tried after this long, while the earlier attempts go on.
 _HEAD_START_SECONDS = 0.2
@@ -71,13 +72,28 @@ class Nodes:
             self._start_search()
 
     async def close(self) -> None:
-        self._is_closed = True
-        for connection in list(self._connections):
-            connection.close(ClientClosed("the client is closed"))
+        self._disconnect()
         for dial in self._dials.values():
             dial.cancel()
         if tasks := [task for task in (self._search, self._refresh, *self._dials.values()) if task]:
             await asyncio.wait(tasks)
+        deadline = now() + self._settings.timeout
+        for connection in list(self._connections):
+            await wait_at_most(deadline - now(), connection.closed)
+
+    def abandon(self, process: int, loop: asyncio.AbstractEventLoop) -> None:
+        """Closes the connections of a client that has been collected, on whichever thread."""
+        if self._is_closed or process != os.getpid():
+            return
+        try:
+            loop.call_soon_threadsafe(self._disconnect)
+        except RuntimeError:  # The event loop is closed.
+            self._disconnect()
+
+    def _disconnect(self) -> None:
+        self._is_closed = True
+        for connection in list(self._connections):
+            connection.close(ClientClosed("the client is closed"))
 
     def _usable(self) -> Connection | None:
         return self._current if self._current and not self._current.failure else None

@@ -382,11 +382,11 @@ def test_a_watch_reports_events_above_a_lowered_message_limit(
                 wait_until(lambda: watch.next(20).events, "the watch fails", 20)
 
 
-def test_requests_that_have_timed_out_do_not_pile_up_for_a_paused_node(
+def test_unsent_requests_for_a_paused_node_neither_pile_up_nor_block_the_client(
         make_cluster: Callable[..., GrpcCluster]) -> None:
     node, = make_cluster(1, ONE_SHARD).start().nodes
-    with Client(node.client, timeout=30) as client:
-        client.put("k", "v")
+    with Client(node.client, timeout=1) as client, concurrent.futures.ThreadPoolExecutor() as pool:
+        client.put("k", "v", timeout=30)
         node.process.send_signal(signal.SIGSTOP)
         os.waitpid(node.process.pid, os.WUNTRACED)
         tracemalloc.start()
@@ -395,7 +395,9 @@ def test_requests_that_have_timed_out_do_not_pile_up_for_a_paused_node(
                 failure_of(client.put, "k", bytes(1_000_000), timeout=0.01)
             gc.collect()
             assert tracemalloc.get_traced_memory()[0] < 20_000_000
+            pool.submit(client.close).result(10)
         finally:
+            node.kill()
             tracemalloc.stop()
 
 

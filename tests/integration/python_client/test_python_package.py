@@ -131,6 +131,59 @@ def test_ctrl_c_ends_a_wait_and_exit_releases_locks(run: Run, client: Client) ->
     assert client.get("l") is None
 
 
+def test_a_signal_handler_may_release_a_lock_that_is_being_checked(
+        run: Run, client: Client) -> None:
+    assert run("""
+        import signal, flotilla
+        signal.alarm(50)
+        signal.signal(signal.SIGVTALRM, lambda *_: lock.release())
+        with flotilla.Client() as client:
+            for _ in range(10):
+                lock = client.lock("l", ttl=600)
+                signal.setitimer(signal.ITIMER_VIRTUAL, 0.001)
+                while not lock.lost:
+                    pass
+            print(client.get("l"))
+        """) == "None"
+
+
+def test_the_garbage_collector_may_end_a_block_on_a_thread_of_the_client(
+        run: Run, client: Client) -> None:
+    assert run("""
+        import gc, signal, threading, flotilla
+        signal.alarm(50)
+        gc.disable()
+        gc.freeze()
+        threading.setprofile(lambda frame, *_: frame.f_code.co_name == "_attempt" and gc.collect())
+
+        def work():
+            with client.lock("l", ttl=600), client.watch("k"):
+                yield
+
+        with flotilla.Client() as client:
+            cycle = [work()]
+            next(cycle[0])
+            cycle.append(cycle)
+            del cycle
+            print(client.lock("l", wait=20).lost)
+        """) == "False"
+
+
+def test_an_async_client_that_is_dropped_leaves_no_threads(run: Run) -> None:
+    assert run("""
+        import asyncio, gc, signal, threading, flotilla
+        signal.alarm(50)
+        asyncio.run(flotilla.AsyncClient().get("k"))
+        client = flotilla.AsyncClient()
+        asyncio.run(client.get("k"))
+        del client
+        gc.collect()
+        for thread in threading.enumerate()[1:]:
+            thread.join()
+        print(threading.active_count())
+        """) == "1"
+
+
 def grpc_blocks_fork(address: str) -> bool:
     """That of Debian 13 does, also without our library."""
     program = (f"import grpc, os, signal; channel = grpc.insecure_channel({address!r});"
