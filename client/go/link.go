@@ -80,6 +80,7 @@ func dial(ctx context.Context, address string, id identity,
 	target := url.URL{Scheme: "passthrough", Path: "/" + address}
 	conn, err := grpc.NewClient(target.String(),
 		grpc.WithTransportCredentials(transport), grpc.WithContextDialer(dialer),
+		grpc.WithNoProxy(),      // proxy variables in the environment are meant for web traffic
 		grpc.WithDisableRetry(), // a replayed message would break the promise of first_try
 		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: 10 * time.Second, Timeout: 10 * time.Second}),
 		// Fixed windows spare the ping with which gRPC measures the bandwidth after each reply.

@@ -3,9 +3,12 @@ package flotilla
 import (
 	"context"
 	"errors"
+	"io"
+	"net"
 	"os"
 	"path/filepath"
 	"reflect"
+	"strings"
 	"testing"
 	"time"
 
@@ -89,6 +92,19 @@ func TestBadSettingsAreRefused(t *testing.T) {
 			t.Errorf("%+v was accepted", bad)
 		}
 	}
+}
+
+func TestProxyVariablesAreIgnored(t *testing.T) {
+	listener := must(net.Listen("tcp", "127.0.0.1:0"))
+	defer listener.Close()
+	t.Setenv("HTTPS_PROXY", listener.Addr().String())
+	t.Setenv("NO_PROXY", "none.invalid")
+	// Go never uses a proxy for a loopback address, or for "localhost" in lower case.
+	endpoint := strings.Replace(listener.Addr().String(), "127.0.0.1", "LOCALHOST", 1)
+	defer must(New(Config{Endpoints: []string{endpoint}, Credentials: &Credentials{}})).Close()
+	conn := must(listener.Accept())
+	defer conn.Close()
+	equal(t, string(must(io.ReadAll(io.LimitReader(conn, 12)))), "PRI * HTTP/2")
 }
 
 func TestASecretIsKeptUntilItIsRefused(t *testing.T) {
