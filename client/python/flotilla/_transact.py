@@ -29,7 +29,7 @@ def _after(op: Op, entry: Entry | None) -> Entry | None:
         value = entry.value + value
     if op._name == "increment":
         text = entry.value if entry else b"0"
-        if not re.fullmatch(rb"-?[0-9]{1,19}", text):
+        if not re.fullmatch(rb"0|-?[1-9][0-9]{0,18}", text):
             raise FlotillaError(f"the value of {key!r} is not an integer", "NOT_A_NUMBER")
         number = int(text) + op._fields["delta"]
         if not -2**63 <= number < 2**63:

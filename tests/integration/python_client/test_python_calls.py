@@ -189,6 +189,14 @@ def test_a_requirement_that_rests_on_one_outdated_read_is_retried(client: Client
     assert client.transact(require_what_was_read)
 
 
+@pytest.mark.parametrize("text", ["01", "-0"])
+def test_a_transaction_predicts_which_numbers_a_node_refuses(client: Client, text: str) -> None:
+    client.put("n", text)
+    for step in (lambda tx: None, lambda tx: (tx.get("n"), tx.delete("n"))):
+        with pytest.raises(flotilla.FlotillaError, match="NOT_A_NUMBER"):
+            client.transact(lambda tx: (tx.increment("n"), step(tx)))
+
+
 def test_a_failed_transaction_writes_nothing(client: Client) -> None:
     def ignore_a_failed_read(tx: Tx) -> None:
         with contextlib.suppress(flotilla.InvalidRequest):
