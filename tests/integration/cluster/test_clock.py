@@ -1,8 +1,9 @@
-"""The wall clock of running processes jumps by hours; the monotonic clock, as on a real
-machine, does not."""
+"""The wall clock of running processes jumps by hours, or their machine is suspended."""
 
 import functools
 import os
+import pathlib
+import subprocess
 
 import pytest
 
@@ -82,3 +83,21 @@ def test_the_jump_reaches_the_process(make_cluster, clocks):
     node.process.terminate()
     assert node.process.wait(timeout=30) == 0
     assert stamp(node)[:10] > before[:10]
+
+
+def test_the_lag_of_a_stale_read_includes_a_suspension(make_cluster, tmp_path):
+    source = pathlib.Path(__file__).parents[1] / "cli" / "suspended.c"
+    subprocess.run(["cc", "-shared", "-fPIC", "-o", tmp_path / "suspended.so", source], check=True)
+    cluster = make_cluster(flags=ONE_SHARD)
+    node, *others = cluster.nodes
+    node.wrapper = ["env", f"LD_PRELOAD={tmp_path}/suspended.so", f"SUSPENDED={tmp_path}/asleep"]
+    cluster.start()
+    hour_ms = HOUR * 1000
+    get = api.kv.GetRequest(key=b"k", consistency=api.kv.READ_CONSISTENCY_STALE)
+    wait_until(lambda: node.kv.Get(get, timeout=20).state.lag_ms < hour_ms, "the lag is known")
+
+    # Its peers would confirm at once that the node has missed nothing.
+    for other in others:
+        other.kill()
+    (tmp_path / "asleep").write_bytes(bytes(HOUR))
+    assert hour_ms <= node.kv.Get(get, timeout=20).state.lag_ms < 2 * hour_ms

@@ -14,7 +14,7 @@ from collections.abc import Callable, Iterator
 
 import pytest
 
-from chaos.clusters.grpc_cluster import GrpcCluster
+from chaos.clusters.grpc_cluster import ONE_SHARD, GrpcCluster
 from chaos.clusters.hardware import DAY, HOUR, WallClock
 from chaos.clusters.node import Node, loopback_node
 from chaos.clusters.processes import wait_until
@@ -196,6 +196,50 @@ def test_https_never_falls_back_to_plain_text(shell: Shell, shared_node: Node) -
         assert "an https endpoint needs TLS" in said.stderr
 
 
+def loads(node: Node) -> int:
+    return sum(line["event"] == "certificate_loaded" for line in node.log_events())
+
+
+def test_running_nodes_and_clients_follow_a_rotation_of_the_ca(
+        make_cluster: Callable[..., GrpcCluster], program: pathlib.Path, tmp_path: pathlib.Path,
+        request: pytest.FixtureRequest) -> None:
+    flags = [*ONE_SHARD, f"--tls.dir={tmp_path}/certs", "--tls.require-client-cert"]
+    nodes = make_cluster(flags=flags).nodes
+    shell = Shell(program, nodes[0], tmp_path)
+    shell.environment.update(FLOTILLA_ENDPOINTS=nodes[0].client, FLOTILLA_CERTS="certs",
+                             FLOTILLA_USER="ada", FLOTILLA_TIMEOUT="30s")
+    issue = "flotilla cert client ada && for n in 1 2 3; do flotilla cert node $n; done"
+    shell.run(f"flotilla cert ca && {issue} && cp -r certs retired")
+    for node in nodes:
+        node.start()
+    shell.run("flotilla cluster status --wait 60s")
+    events = tmp_path / "events"
+    with events.open("w") as output:
+        watch = subprocess.Popen(["flotilla", "watch", "k", "--initial"], cwd=tmp_path,
+                                 env=shell.environment, stdout=output)
+    request.addfinalizer(watch.wait)
+    request.addfinalizer(watch.kill)
+    wait_until(lambda: "SYNCED" in events.read_text(), "the watch has begun", 60)
+
+    for step in ("flotilla cert ca --rotate", issue, "flotilla cert ca --retire"):
+        before = [(node, loads(node)) for node in nodes]
+        shell.run(step)
+        wait_until(lambda: all(loads(node) > count for node, count in before),
+                   "the nodes take the new files", 60)
+    shell.run("cat certs/ca.crt >>retired/ca.crt")
+    refused = shell.run("flotilla --certs retired --timeout 1s get k", 4)
+    assert "certificate" in refused.stderr
+
+    # Only a new connection shows which files its two ends use.
+    for node in nodes:
+        node.kill()
+        node.start()
+        shell.run(f"flotilla --endpoints {node.client} cluster status --wait 60s")
+        shell.run(f"flotilla put k {node.number}")
+    wait_until(lambda: events.read_text().endswith("PUT\tk\t1\nPUT\tk\t2\nPUT\tk\t3\n"),
+               "the watch reports every write", 60)
+
+
 class Mount:
     """A secret as Kubernetes mounts it: read-only files behind a link that is swapped."""
 
@@ -237,14 +281,10 @@ def mounted(issuer: Issuer, program: pathlib.Path,
 def test_the_warning_of_expiry_follows_the_lifetime(mounted: tuple[Mount, Node, Shell], days: int,
                                                     age: int, warns: bool) -> None:
     mount, node, shell = mounted
-
-    def loads() -> int:
-        return sum(line["event"] == "certificate_loaded" for line in node.log_events())
-
-    before = loads()
+    before = loads(node)
     mount.issuer.issue(f"life{days}-{age}", days=days, age=age)
     mount.swap(f"life{days}-{age}")
-    wait_until(lambda: loads() > before, "the node takes the new files", 60)
+    wait_until(lambda: loads(node) > before, "the node takes the new files", 60)
     report = shell.run("flotilla --timeout 30s cluster health -o json || true").stdout
     assert "healthy" in report or "degraded" in report
     assert ("certificate_expiring" in report) == warns
