@@ -3,7 +3,7 @@
 import dataclasses
 import pathlib
 import subprocess
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 
 from tests.suite.job import CORES, REPORT, ROOT, Job, Lane, Result
 from tests.suite.scheduler import SLOTS
@@ -28,9 +28,9 @@ LABELS = ("unit", "grpc", "simulation")
 # The simulator's seeds are fixed, so that a result is about the tree and not about luck.
 SEEDS = {"release": 1000, "asan": 100, "asan-ci": 40, "tsan": 20}
 ASAN_OPTIONS = "detect_stack_use_after_return=1:strict_string_checks=1"
-# Recording a whole stack for each allocation costs a tenth of the time. A simulation is
-# deterministic, so running the failed test alone gives the same report with whole stacks.
-SIMULATION_OPTIONS = {"ASAN_OPTIONS": f"{ASAN_OPTIONS}:malloc_context_size=2"}
+# Recording a whole stack for each allocation costs a tenth of the time, so simulations and CI do
+# without. Run a failed test alone to get its report with whole stacks.
+SHORT_STACKS = {"ASAN_OPTIONS": f"{ASAN_OPTIONS}:malloc_context_size=2"}
 SANITIZER_OPTIONS = {
     "ASAN_OPTIONS": ASAN_OPTIONS,
     "UBSAN_OPTIONS": "print_stacktrace=1",
@@ -38,7 +38,7 @@ SANITIZER_OPTIONS = {
                     f"suppressions={ROOT}/tests/tsan_suppressions.txt",
 }
 # CI leaves the regression seeds, the scenarios and the tests of test tools to make test-asan.
-ASAN_CI_OPTIONS = {**SIMULATION_OPTIONS, "GTEST_FILTER": "-WorldRegressions.*"}
+ASAN_CI_OPTIONS = {**SANITIZER_OPTIONS, **SHORT_STACKS, "GTEST_FILTER": "-WorldRegressions.*"}
 NOT_IN_ASAN_CI = ("scenarios_test", "bench_test", "chaos_programs_test", "history_test",
                   "simulation_test", "store_checkers_test")
 
@@ -53,22 +53,19 @@ def gtest_binaries(preset: str, labels: Sequence[str]) -> dict[pathlib.Path, str
     subprocess.run(["scripts/build", preset, "--configure"], cwd=ROOT, check=True)
     lines = (ROOT / "build" / preset / "test_binaries.txt").read_text().splitlines()
     listed = {pathlib.Path(path): label for label, path in (line.split(" ", 1) for line in lines)}
-    omitted = NOT_IN_ASAN_CI if preset == "asan-ci" else ()
-    return {binary: label for binary, label in listed.items()
-            if label in labels and binary.name not in omitted}
+    return {binary: label for binary, label in listed.items() if label in labels}
 
 
-def gtests(preset: str, labels: Sequence[str], built: Job, seeds: str | None) -> Iterator[Job]:
+def gtests(preset: str, binaries: Mapping[pathlib.Path, str], built: Job, seeds: str | None,
+           variables: Mapping[str, str]) -> Iterator[Job]:
     """A process for each binary, since starting one for each test costs more than the tests."""
-    environment = {"FLOTILLA_SIM_SEEDS": seeds or str(SEEDS[preset]), **SANITIZER_OPTIONS}
-    if preset == "asan-ci":
-        environment |= ASAN_CI_OPTIONS
+    environment = {"FLOTILLA_SIM_SEEDS": seeds or str(SEEDS[preset]), **variables}
     scale = max(1, int(seeds or 0) / SEEDS[preset])
     suffix = "" if preset == "release" else f" ({preset})"
-    for binary, label in gtest_binaries(preset, labels).items():
+    for binary, label in binaries.items():
         lane, shards, options = Lane.FOREGROUND, 1, environment
         if label == "simulation":
-            lane, shards, options = Lane.BACKGROUND, 4 * CORES, environment | SIMULATION_OPTIONS
+            lane, shards, options = Lane.BACKGROUND, 4 * CORES, environment | SHORT_STACKS
         for shard in range(shards):
             number = f" {shard + 1}/{shards}" if shards > 1 else ""
             yield Job(label + suffix, binary.name + number + suffix,
@@ -129,13 +126,15 @@ class Catalogue:
             Job("docs", "make docs-test", ["scripts/run", "docs-test"], Result.ONE_TEST,
                 needs=[self.everything], seconds_max=INTEGRATION_SECONDS_MAX, may_skip=True),
             chaos, *python_tests(self.everything),
-            *gtests("release", LABELS, self.everything, self.seeds),
+            *gtests("release", gtest_binaries("release", LABELS), self.everything, self.seeds, {}),
         ]
 
-    def sanitized(self, preset: str, *labels: str) -> list[Job]:
-        targets = [binary.name for binary in gtest_binaries(preset, labels)]
-        built = build(preset, f"the tests ({preset})", *targets)
-        return [built, *gtests(preset, labels, built, self.seeds)]
+    def sanitized(self, preset: str, *labels: str, omitted: Sequence[str] = (),
+                  variables: Mapping[str, str] = SANITIZER_OPTIONS) -> list[Job]:
+        binaries = {binary: label for binary, label in gtest_binaries(preset, labels).items()
+                    if binary.name not in omitted}
+        built = build(preset, f"the tests ({preset})", *(binary.name for binary in binaries))
+        return [built, *gtests(preset, binaries, built, self.seeds, variables)]
 
     def asan(self) -> list[Job]:
         return self.sanitized("asan", *LABELS)
@@ -158,7 +157,8 @@ class Catalogue:
                     Result.LAST_LINE, Lane.BACKGROUND, CORES)]
 
     def ci(self) -> list[Job]:
-        return self.test() + self.upgrade_asan_and_lint(self.sanitized("asan-ci", *LABELS))
+        asan = self.sanitized("asan-ci", *LABELS, omitted=NOT_IN_ASAN_CI, variables=ASAN_CI_OPTIONS)
+        return self.test() + self.upgrade_asan_and_lint(asan)
 
     def rest(self) -> list[Job]:
         """What make test-all adds to make test. Each job also needs a part in release_check.py."""
