@@ -80,6 +80,7 @@ TEST_F(CliTest, NeverEchoesThePasswordOfAMisplacedUrl) {
     EXPECT_EQ(ran.code, 2);
     EXPECT_EQ(ran.err.find("secret"), std::string::npos) << ran.err;
   }
+  EXPECT_EQ(Run({"backup", "list", url}).err.find("secret"), std::string::npos);
 }
 
 }  // namespace
