@@ -20,6 +20,16 @@ namespace {
 
 using AdminStub = v1::CoordinationAdminService::Stub;
 
+// The nodes wait for each unavailable shard in turn, which would look like a hang.
+StatusOr<NodeCalls> ConnectForLeases(Context& context) {
+  StatusOr<NodeCalls> calls = NodeCalls::Connect(context);
+  if (calls.ok() && !AllShardsHaveLeaders(calls->cluster())) {
+    context.environment().err << "warning: some shards have no leader, so this may take a while; "
+                                 "see flotilla cluster health\n";
+  }
+  return calls;
+}
+
 // Passes pages to `take` while it returns true. After an error, `request` names the failed page.
 Status ReadPagesFrom(const NodeCalls& calls, const client::NodeContact& node, auto method,
                      auto& request, const auto& take) {
@@ -48,7 +58,7 @@ Status ForEachLease(const NodeCalls& calls, const std::string& owner, const auto
 
 StatusOr<v1::RevokeLeasesResponse> RevokeAllPages(Context& context,
                                                   const v1::RevokeLeasesRequest& request) {
-  const StatusOr<NodeCalls> calls = NodeCalls::Connect(context);
+  const StatusOr<NodeCalls> calls = ConnectForLeases(context);
   if (!calls.ok()) return calls.status();
   v1::RevokeLeasesResponse sum;
   Status status =
@@ -168,7 +178,7 @@ Row RowOfWatch(const Context& context, uint64_t node_id, const v1::ListedWatch& 
 }  // namespace
 
 ExitCode RunLeaseList(Context& context, const OwnerArguments& arguments) {
-  const StatusOr<NodeCalls> calls = NodeCalls::Connect(context);
+  const StatusOr<NodeCalls> calls = ConnectForLeases(context);
   if (!calls.ok()) return context.Report(context.command, calls.status());
   BoundedListing listing(context, RowLimitOf(context, arguments));
   const Status status = ForEachLease(*calls, arguments.owner, [&](const v1::ListedLease& lease) {
@@ -207,7 +217,7 @@ StatusOr<RevokeResult> RevokeAsAdministrator(Context& context, const std::string
 }
 
 ExitCode RunLocks(Context& context, const OwnerArguments& arguments) {
-  const StatusOr<NodeCalls> calls = NodeCalls::Connect(context);
+  const StatusOr<NodeCalls> calls = ConnectForLeases(context);
   if (!calls.ok()) return context.Report(context.command, calls.status());
   LockRows rows{RowLimitOf(context, arguments)};
   Status status = ForEachLease(*calls, arguments.owner, [&rows](const v1::ListedLease& lease) {
@@ -222,6 +232,8 @@ ExitCode RunLocks(Context& context, const OwnerArguments& arguments) {
     for (const auto& queue : page.queues()) AddWaiters(context, queue, arguments.owner, rows);
     return true;
   };
+  // If no holder could be read, the queues would only fail after the same wait.
+  if (!status.ok() && rows.by_key.empty()) return context.Report(context.command, status);
   Status of_queues = ReadPagesFromAny(*calls, &AdminStub::ListLockQueues,
                                       v1::ListLockQueuesRequest(), add_waiters);
   if (status.ok()) status = std::move(of_queues);

@@ -2,6 +2,7 @@
 
 #include <unistd.h>
 
+#include <algorithm>
 #include <utility>
 
 #include "base/net/certificate_names.h"
@@ -19,6 +20,16 @@ bool HasCertificateInDir(const Credentials& given) {
 bool NeedsPassword(const Credentials& given) {
   if (given.user.empty() || !given.password.empty() || !given.token.empty()) return false;
   return given.cert_file.empty() && !HasCertificateInDir(given);
+}
+
+// A node refuses a new user with NOT_READY until it has confirmed its copy of the users.
+bool MayAnswerSoon(const ClusterStatus& cluster) {
+  bool is_any_unready = false;
+  for (const NodeStatus& node : cluster.nodes) {
+    if (node.status.ok()) return false;
+    is_any_unready |= node.status.reason() == "NOT_READY";
+  }
+  return is_any_unready;
 }
 
 }  // namespace
@@ -75,8 +86,15 @@ KvClient* Context::Connect() {
 StatusOr<ClusterStatus> Context::DescribeCluster() {
   // describe_cluster takes the credentials from the environment.
   (void)LoginCredentials();
-  auto cluster =
-      environment_.describe_cluster(options.endpoints, TimeoutOr(std::chrono::seconds(2)));
+  const auto describe = [this] {
+    return environment_.describe_cluster(options.endpoints, TimeoutOr(std::chrono::seconds(2)));
+  };
+  const auto end = environment_.now() + ForAnyNode().timeout;
+  StatusOr<ClusterStatus> cluster = describe();
+  while (cluster.ok() && MayAnswerSoon(*cluster) && environment_.now() < end &&
+         environment_.pause(std::chrono::milliseconds(500))) {
+    cluster = describe();
+  }
   if (!cluster.ok()) return cluster;
   for (const NodeStatus& node : cluster->nodes) {
     if (node.status.ok()) return cluster;
@@ -110,6 +128,11 @@ Status HandshakeErrorOf(const ClusterStatus& cluster) {
     if (node.status.reason() == reason::kHandshakeFailed) error = node.status;
   }
   return error;
+}
+
+bool AllShardsHaveLeaders(const ClusterStatus& cluster) {
+  return cluster.knows_all_shards() &&
+         std::ranges::count(cluster.shards(), uint64_t{0}, &ShardStatus::leader_node_id) == 0;
 }
 
 std::string Quoted(std::string_view key) {

@@ -92,6 +92,8 @@ class Context {
 // Returns the error if the nodes do not answer because the TLS settings or the port are wrong.
 Status HandshakeErrorOf(const ClusterStatus& cluster);
 
+bool AllShardsHaveLeaders(const ClusterStatus& cluster);
+
 // Quotes a key for use in a message.
 std::string Quoted(std::string_view key);
 

@@ -99,7 +99,13 @@ class CliShardTest : public ::testing::Test {
               script_.options = options;
               return StatusOr<std::unique_ptr<Admin>>(std::make_unique<ScriptedAdmin>(script_));
             },
-        .now = [] { return std::chrono::steady_clock::time_point(); }};
+        .now = [this] { return now_; },
+        .pause =
+            [this](std::chrono::milliseconds time) {
+              now_ += time;
+              on_pause_();
+              return true;
+            }};
     const int code = RunCommandLine(std::move(args), environment);
     return {code, out.str(), err.str()};
   }
@@ -128,6 +134,8 @@ class CliShardTest : public ::testing::Test {
   }
 
   bool terminal_ = false;
+  std::chrono::steady_clock::time_point now_;
+  std::function<void()> on_pause_ = [] {};
   ClusterStatus cluster_;
   Script script_;
 };
@@ -178,6 +186,14 @@ TEST_F(CliShardTest, ListSaysWhenNobodyAnswers) {
   const ShardCommandResult ran = Run({"shard", "list"});
   EXPECT_EQ(ran.code, 4);
   EXPECT_THAT(ran.err, StartsWith("error: shard list: UNAVAILABLE, UNREACHABLE\n"));
+}
+
+TEST_F(CliShardTest, ListRetriesANodeThatIsNotReadyUntilTheTimeout) {
+  cluster_.nodes.emplace_back().status = Status(StatusCode::kUnavailable, "users", "NOT_READY");
+  EXPECT_EQ(Run({"shard", "list", "--timeout", "3s"}).code, 4);
+  EXPECT_EQ(now_.time_since_epoch(), std::chrono::seconds(3));
+  on_pause_ = [this] { AddShard(); };
+  EXPECT_EQ(Run({"shard", "list"}).code, 0);
 }
 
 TEST_F(CliShardTest, SplitShowsBothShards) {

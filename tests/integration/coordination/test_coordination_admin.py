@@ -156,3 +156,5 @@ def test_an_unavailable_shard_does_not_hide_the_leases_of_later_ones(
     page = web.call(cluster.nodes[0], "GET", "/v1/coordination").json
     assert len(page["leases"]["items"]) == 1 and page["leases"]["failures"]
     assert page["watches"]["failures"][0].startswith("node 3 did not answer")
+    wait_until(lambda: "warning: some shards have no leader" in
+               shell.run("flotilla locks --timeout 500ms", code=4).stderr, "it explains the wait")
