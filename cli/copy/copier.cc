@@ -48,7 +48,9 @@ Copier::Copier(const Sides& sides, CopierOptions options, Checkpoint from)
 
 Checkpoint Copier::checkpoint() const {
   Checkpoint now = state_;
-  now.skipped = skipped_.AllIfFew();
+  // A copier that lacks the skipped keys begins its scan again.
+  now.skipped = must_scan_again_ ? std::nullopt : skipped_.AllIfFew();
+  now.must_scan_target |= must_scan_again_;
   return now;
 }
 
@@ -63,6 +65,13 @@ CountsByReason Copier::CountSkipped() const {
 
 absl::Status Copier::Step() {
   if (!options_.follow) return Scan();
+  absl::Status status = Follow();
+  status.Update(std::exchange(no_space_, absl::OkStatus()));
+  if (state_.phase == Phase::kScanned && std::exchange(must_scan_again_, false)) ScanAgain();
+  return status;
+}
+
+absl::Status Copier::Follow() {
   if (!sides_.source.subscribed()) return Subscribe();
   if (state_.phase == Phase::kCheckLoss) return Scan();
   if (changes_.has_value()) return ApplyChanges();
@@ -115,8 +124,8 @@ absl::Status Copier::ApplyChanges() {
   if (changes_->done < changes_->keys.size()) return absl::OkStatus();
   state_.position = std::move(changes_->next);
   // A scan can miss a key that changes or moves meanwhile, so the changes must reach its end.
-  if (state_.phase == Phase::kScanned && changes_->complete_at >= phase_began_ &&
-      changes_->complete_at > complete_at_) {
+  if (state_.phase == Phase::kScanned && !must_scan_again_ &&
+      changes_->complete_at >= phase_began_ && changes_->complete_at > complete_at_) {
     MarkComplete(*changes_->complete_at);
   }
   changes_.reset();
@@ -139,11 +148,15 @@ absl::Status Copier::RepeatScan() {
   }
   if (sides_.clock.Now() - phase_began_ < kPauseBetweenScans)
     return sides_.source.Poll(kPollWait).status();
+  ScanAgain();
+  return absl::OkStatus();
+}
+
+void Copier::ScanAgain() {
   scan_began_ = sides_.clock.Now();
   skipped_before_ = skipped_.AllIfFew().value_or(ReasonsByKey());
   state_.must_scan_target = true;
   Enter(Phase::kScanSource);
-  return absl::OkStatus();
 }
 
 absl::Status Copier::Scan() {
@@ -213,11 +226,14 @@ void Copier::Enter(Phase phase) {
 
 absl::Status Copier::Advance(Batch& batch, Millis tolerance, bool is_scan) {
   if (batch.keys.empty()) return absl::OkStatus();
-  FLOTILLA_ASSIGN_OR_RETURN(const std::vector<KeyResult> results,
+  FLOTILLA_ASSIGN_OR_RETURN(const SyncedKeys synced,
                             sync_.Run(Keys(batch.keys).subspan(batch.done), tolerance));
-  for (const KeyResult& result : results) {
+  if (!options_.follow) FLOTILLA_RETURN_IF_ERROR(synced.no_space);
+  no_space_ = synced.no_space;
+  must_scan_again_ |= !no_space_.ok();
+  for (const KeyResult& result : synced.results) {
     const std::string& key = batch.keys[batch.done++];
-    if (result.action == KeyResult::Action::kWritten) ++totals_.written;
+    if (result.action == KeyResult::Action::kWritten && no_space_.ok()) ++totals_.written;
     if (result.action == KeyResult::Action::kDeleted) ++totals_.deleted;
     if (skipped_.Update(key, result.skipped, is_scan) && !skipped_before_.contains(key))
       options_.on_key("skipped", key, result.skipped);
@@ -235,7 +251,8 @@ absl::Status Copier::Advance(Batch& batch, Millis tolerance, bool is_scan) {
 absl::Status Copier::Recheck(bool is_last) {
   ReasonsByKey differences;
   for (Keys rest = unconfirmed_; !rest.empty();) {
-    FLOTILLA_ASSIGN_OR_RETURN(const auto results, sync_.Run(rest, kReportTolerance));
+    FLOTILLA_ASSIGN_OR_RETURN(const SyncedKeys synced, sync_.Run(rest, kReportTolerance));
+    const std::vector<KeyResult>& results = synced.results;
     for (size_t i = 0; i < results.size(); ++i) {
       if (!results[i].difference.empty()) differences[rest[i]] = results[i].difference;
     }

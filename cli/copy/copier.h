@@ -33,7 +33,7 @@ struct Checkpoint {
   bool must_scan_target = false;
   // The target has every change that the source acknowledged before this time. 0: not yet.
   int64_t complete_unix_ms = 0;
-  std::optional<ReasonsByKey> skipped = ReasonsByKey();  // nullopt: too many to store
+  std::optional<ReasonsByKey> skipped = ReasonsByKey();  // nullopt: a new scan has to find them
 };
 
 struct CopierOptions {
@@ -90,11 +90,13 @@ class Copier {
     size_t done = 0;
   };
 
+  absl::Status Follow();
   absl::Status Subscribe();
   absl::Status Poll();
   absl::Status ApplyChanges();
   void MarkComplete(MonoTime time);
   absl::Status RepeatScan();
+  void ScanAgain();
   absl::Status Scan();
   absl::Status FetchPage();
   absl::Status FinishPhase();
@@ -110,13 +112,16 @@ class Copier {
   Totals totals_;
   std::optional<Batch> page_;
   std::optional<Batch> changes_;
+  // A following copier goes on past the writes that a full target refuses, because later deletions
+  // may free space. It then owes another scan of both sides.
+  absl::Status no_space_;  // in the current step
+  bool must_scan_again_ = false;
   std::optional<MonoTime> scanning_since_;  // without a look at the changes
   MonoTime phase_began_;
   std::optional<MonoTime> complete_at_;
-  // For a source that reports no changes: when the current scan of both sides began, and what the
-  // one before it has skipped.
+  // For a source that reports no changes: when the current scan of both sides began.
   std::optional<MonoTime> scan_began_;
-  ReasonsByKey skipped_before_;
+  ReasonsByKey skipped_before_;  // by the previous scan, which has reported them
   // What the current scan of the target has seen.
   uint64_t target_keys_ = 0;
   uint64_t absent_keys_ = 0;

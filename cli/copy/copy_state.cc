@@ -48,7 +48,8 @@ std::string StateKey(const char* role, const std::string& prefix, uint32_t datab
 StateKeys::StateKeys(const std::string& prefix, uint32_t database)
     : state(StateKey("state", prefix, database)),
       lock(StateKey("lock", prefix, database)),
-      request(StateKey("finish", prefix, database)) {}
+      request(StateKey("finish", prefix, database)),
+      unfinished(StateKey("unfinished", prefix, database)) {}
 
 std::string EncodeState(const CopyState& state) {
   const Checkpoint& checkpoint = state.checkpoint;
@@ -63,7 +64,6 @@ std::string EncodeState(const CopyState& state) {
                          {"skipped", state.skipped},
                          {"error", state.error},
                          {"answered_request", state.answered_request},
-                         {"finished", state.is_finished},
                          {"run", state.run},
                          {"update", state.update}};
   if (checkpoint.skipped.has_value()) {
@@ -85,7 +85,6 @@ absl::StatusOr<CopyState> DecodeState(const std::string& text) {
     json.at("skipped").get_to(state.skipped);
     json.at("error").get_to(state.error);
     json.at("answered_request").get_to(state.answered_request);
-    json.at("finished").get_to(state.is_finished);
     json.at("run").get_to(state.run);
     json.at("update").get_to(state.update);
     if (json.at("format").get<int>() != kStateFormat || state.checkpoint.phase > Phase::kScanned) {
@@ -98,7 +97,7 @@ absl::StatusOr<CopyState> DecodeState(const std::string& text) {
 }
 
 absl::StatusOr<StoredCopy> LoadCopy(KvClient& client, const StateKeys& keys) {
-  auto got = client.BatchGet({keys.state, keys.lock, keys.request});
+  auto got = client.BatchGet({keys.state, keys.lock, keys.request, keys.unfinished});
   if (got.status().code() == StatusCode::kPermissionDenied) {
     return backup::WithHint(
         ClusterError(got.status()),
@@ -110,6 +109,7 @@ absl::StatusOr<StoredCopy> LoadCopy(KvClient& client, const StateKeys& keys) {
   if (const std::optional<Entry>& entry = got->entries[0]; entry.has_value()) {
     stored.version = entry->version;
     FLOTILLA_ASSIGN_OR_RETURN(stored.state, DecodeState(entry->value));
+    stored.state->is_finished = !got->entries[3].has_value();
   }
   return stored;
 }

@@ -24,6 +24,8 @@ struct StateKeys {
   std::string state;
   std::string lock;     // the copier holds it
   std::string request;  // `copy --finish` holds it while it waits
+  // Deleting this empty key finishes the copy, which is possible even if the target is full.
+  std::string unfinished;
 };
 
 struct CopyState {
@@ -34,7 +36,7 @@ struct CopyState {
   std::string error;  // why the copier's latest step failed
   // The latest request to finish for which all changes have arrived, by its token.
   uint64_t answered_request = 0;
-  bool is_finished = false;
+  bool is_finished = false;  // not encoded: see StateKeys::unfinished
   // A random number for each run of a copier, and the count of its updates.
   uint64_t run = 0;
   uint64_t update = 0;
@@ -44,7 +46,7 @@ std::string EncodeState(const CopyState& state);
 // kFailedPrecondition: the text is damaged, or from a later release.
 absl::StatusOr<CopyState> DecodeState(const std::string& text);
 
-// The three keys at one moment.
+// The four keys at one moment.
 struct StoredCopy {
   std::optional<CopyState> state;
   uint64_t version = 0;  // of the state's key

@@ -113,12 +113,17 @@ absl::Status Follower::Step(Copier& copier) {
   }
   // A source that has never answered leaves no state behind.
   if (!is_established_ && copier.checkpoint().position.empty()) return copier.Step();
+  absl::Status saved;
   if (!saved_at_.has_value() || clock_.Now() - *saved_at_ >= kSaveInterval || HasCaughtUp(copier)) {
-    FLOTILLA_RETURN_IF_ERROR(Save(copier));
+    FLOTILLA_ASSIGN_OR_RETURN(const StoredCopy stored, LoadOwn());
+    saved = Replace(stored, copier);
+    // The older checkpoint stays valid, and the copier's deletions may free the space.
+    if (!is_established_ || !IsTargetFull(saved)) FLOTILLA_RETURN_IF_ERROR(saved);
     if (is_finished_) return absl::OkStatus();
   }
   absl::Status status = copier.Step();
   error_ = StdView(status.message());
+  status.Update(saved);
   return status;
 }
 
@@ -139,6 +144,10 @@ bool Follower::HasCaughtUp(const Copier& copier) const {
 
 absl::Status Follower::Save(const Copier& copier) {
   FLOTILLA_ASSIGN_OR_RETURN(const StoredCopy stored, LoadOwn());
+  return Replace(stored, copier);
+}
+
+absl::Status Follower::Replace(const StoredCopy& stored, const Copier& copier) {
   if (is_finished_) return absl::OkStatus();
   const uint64_t request = stored.request.has_value() ? stored.request->created_version : 0;
   if (std::exchange(request_, request) != request) request_seen_at_ = clock_.Now();
@@ -158,6 +167,8 @@ absl::Status Follower::Save(const Copier& copier) {
     state.is_finished =
         state.skipped.empty() || options_.allow_skipped || stored.request->value == kAllowSkipped;
   }
+  if (!stored.state.has_value()) update.Then(Mutation::Put(keys_.unfinished, ""));
+  if (state.is_finished) update.Then(Mutation::Delete(keys_.unfinished));
   const auto result = target_.Txn(update.Then(Mutation::Put(keys_.state, EncodeState(state))));
   saved_at_.reset();
   if (!result.ok()) return ClusterError(result.status());

@@ -56,6 +56,7 @@ class Follower {
   absl::StatusOr<std::string> FirstKey(KvClient& data) const;
   // Fails if somebody else has changed the state, except to finish the copy.
   absl::StatusOr<StoredCopy> LoadOwn();
+  absl::Status Replace(const StoredCopy& stored, const Copier& copier);
   bool HasCaughtUp(const Copier& copier) const;
 
   KvClient& target_;

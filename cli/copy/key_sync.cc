@@ -66,12 +66,14 @@ bool ExpireTogether(const Item& a, const Item& b, Millis tolerance) {
 
 }  // namespace
 
-absl::StatusOr<std::vector<KeyResult>> KeySync::Run(Keys keys, Millis tolerance) {
+absl::StatusOr<SyncedKeys> KeySync::Run(Keys keys, Millis tolerance) {
   auto results = Start(keys.first(std::min(keys.size(), batch_keys_)), tolerance);
   // A write that stayed in flight after an error could overtake its repetition.
-  if (absl::Status flushed = sides_.writer.Flush(); !flushed.ok()) results = std::move(flushed);
+  const absl::Status flushed = sides_.writer.Flush();
+  if (!flushed.ok() && !IsTargetFull(flushed)) results = flushed;
   batch_keys_ = std::min(1 + (results.ok() ? batch_keys_ * 5 / 4 : batch_keys_ / 4), kMaxBatchKeys);
-  return results;
+  FLOTILLA_RETURN_IF_ERROR(results.status());
+  return SyncedKeys{*std::move(results), flushed};
 }
 
 bool KeySync::IsValidKey(const std::string& key) const {

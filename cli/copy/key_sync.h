@@ -26,6 +26,11 @@ struct KeyResult {
   std::string skipped{};     // why the key cannot be copied in full, if it cannot
 };
 
+struct SyncedKeys {
+  std::vector<KeyResult> results;
+  absl::Status no_space;  // if it is an error, the target may have refused any of the writes
+};
+
 // The references outlive their users.
 struct Sides {
   Source& source;
@@ -41,7 +46,7 @@ class KeySync {
 
   // Handles some leading keys, at least one, and returns their results once the writes are durable.
   // Expiry times within `tolerance` count as equal.
-  absl::StatusOr<std::vector<KeyResult>> Run(Keys keys, Millis tolerance);
+  absl::StatusOr<SyncedKeys> Run(Keys keys, Millis tolerance);
 
  private:
   static constexpr size_t kMaxBatchKeys = 5000;

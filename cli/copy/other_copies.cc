@@ -49,11 +49,18 @@ absl::StatusOr<std::vector<ListedCopy>> ListCopies(KvClient& target) {
     const std::string role = entry->key.substr(0, slash);
     const std::string prefix = entry->key.substr(slash + 1);
     const uint32_t database = ParseNumber<uint32_t>(role.substr(role.find('@') + 1)).value_or(0);
+    const StateKeys keys(prefix, database);
+    // The keys sort as lock, state and unfinished, so each corrects the ones before it.
+    if (entry->key == keys.unfinished) {
+      const auto known = found.find({database, prefix});
+      if (known != found.end()) known->second.state.is_finished = false;
+      continue;
+    }
     ListedCopy& copy = found[{database, prefix}];
-    // A state sorts after its lock, and so replaces it here.
     copy.state = DecodeState(entry->value).value_or(CopyState{.source = "another source"});
     copy.scope = {database, prefix, copy.state.excluded};
-    copy.is_running |= entry->key == StateKeys(prefix, database).lock;
+    copy.is_running |= entry->key == keys.lock;
+    copy.state.is_finished = entry->key == keys.state && copy.state.update != 0;
   }
   std::vector<ListedCopy> copies;
   copies.reserve(found.size());

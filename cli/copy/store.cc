@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/status_macros.h"
+#include "cli/io/client_port.h"
 
 namespace flotilla::cli::copy {
 
@@ -33,6 +34,11 @@ bool IsExcluded(const Prefixes& excluded, const std::string& key) {
   return key.starts_with(kStatePrefix) ||
          std::ranges::any_of(excluded,
                              [&](const std::string& prefix) { return key.starts_with(prefix); });
+}
+
+bool IsTargetFull(const absl::Status& status) {
+  const Status error = FromAbsl(status);
+  return error.reason() == reason::kDiskFull || error.reason() == reason::kQuotaExceeded;
 }
 
 Expiry ExpiryAfter(const Clock& clock, int64_t ttl_ms) {

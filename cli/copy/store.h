@@ -64,6 +64,8 @@ struct Item {
 
 // The keys under kStatePrefix are always excluded.
 bool IsExcluded(const Prefixes& excluded, const std::string& key);
+// Whether a full disk or quota has refused a write. Deletions may still succeed.
+bool IsTargetFull(const absl::Status& status);
 Expiry ExpiryAfter(const Clock& clock, int64_t ttl_ms);
 Millis TimeUntil(const Clock& clock, Expiry expiry);
 
@@ -172,7 +174,8 @@ class Writer {
   // Replaces the key atomically. The elements of a large collection come from `source`.
   virtual absl::Status Put(const std::string& key, Item item, Store& source) = 0;
   virtual absl::Status Delete(const std::string& key) = 0;
-  // Waits for all writes, even if one fails.
+  // Waits for all writes, even if one fails. Only this call reports that the target is full, and
+  // only if there is no other error.
   virtual absl::Status Flush() = 0;
 };
 

@@ -73,13 +73,7 @@ absl::Status AskCopier(Context& context, KvClient& target, const StateKeys& keys
 }
 
 absl::Status ForceFinish(Context& context, KvClient& target, const StateKeys& keys) {
-  const auto finish = [](const std::optional<Entry>& entry) -> StatusOr<std::string> {
-    absl::StatusOr<CopyState> state = DecodeState(entry.has_value() ? entry->value : "");
-    if (!state.ok()) return Status(StatusCode::kAborted, "the copy's state was deleted");
-    state->is_finished = true;
-    return EncodeState(*state);
-  };
-  FLOTILLA_RETURN_IF_ERROR(ClusterError(target.Update(keys.state, finish).status()));
+  FLOTILLA_RETURN_IF_ERROR(ClusterError(target.Delete(keys.unfinished).status()));
   context.environment().err << "note:  the source's writes after complete_until may be missing\n";
   return absl::OkStatus();
 }

@@ -52,7 +52,7 @@ absl::Status TargetWriter::PutCollection(const std::string& key, const Item& col
   if (absl::IsInvalidArgument(added)) added = absl::AbortedError(added.message());
   if (!added.ok()) {
     collections_.DiscardCollection();
-    return added;
+    return DeferIfFull(std::move(added));
   }
   return Track(key.size() + collection.ByteSize(),
                [put = collections_.FinishCollection(TtlOf(collection))]() mutable {
@@ -73,6 +73,7 @@ absl::Status TargetWriter::Delete(const std::string& key) {
 absl::Status TargetWriter::Flush() {
   absl::Status status;
   while (!writes_.empty()) status.Update(AwaitOldest());
+  status.Update(std::exchange(no_space_, absl::OkStatus()));
   return status;
 }
 
@@ -117,7 +118,13 @@ absl::Status TargetWriter::AwaitOldest() {
   auto [bytes, await] = std::move(writes_.front());
   writes_.pop_front();
   bytes_ -= bytes;
-  return await();
+  return DeferIfFull(await());
+}
+
+absl::Status TargetWriter::DeferIfFull(absl::Status status) {
+  if (!IsTargetFull(status)) return status;
+  no_space_ = std::move(status);
+  return absl::OkStatus();
 }
 
 }  // namespace flotilla::cli::copy

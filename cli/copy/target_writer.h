@@ -44,6 +44,8 @@ class TargetWriter final : public Writer, private backup::KeyPort {
   // Blocks while too much is in flight.
   absl::Status Track(size_t bytes, Await await);
   absl::Status AwaitOldest();
+  // Keeps the refusal of a full target for Flush, so that later deletions are still sent.
+  absl::Status DeferIfFull(absl::Status status);
 
   KvClient& client_;
   const Clock& clock_;
@@ -51,6 +53,7 @@ class TargetWriter final : public Writer, private backup::KeyPort {
   backup::KeyWriter collections_;
   std::deque<std::pair<size_t, Await>> writes_;
   size_t bytes_ = 0;
+  absl::Status no_space_;
 };
 
 }  // namespace flotilla::cli::copy

@@ -15,6 +15,7 @@ class CopyModel : FakeSides {
     source.SetValue("constant", "1");
     for (int i = 0; i < 20; ++i) Write();
     source.before_call = target.before_call = [this] { return Disturb(); };
+    if (seed % 3 == 0) target.is_full = [this] { return random_.Chance(1, 20); };
   }
 
   void Run() {
@@ -28,6 +29,7 @@ class CopyModel : FakeSides {
       }
     }
     source.before_call = target.before_call = absl::OkStatus;
+    target.is_full = [] { return false; };
     Copier copier = Start(saved);
     ASSERT_EQ(CatchUp(copier), absl::OkStatus());
     uint64_t leased = 0;

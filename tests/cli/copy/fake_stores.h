@@ -10,6 +10,7 @@
 
 #include "base/status_macros.h"
 #include "cli/copy/copier.h"
+#include "cli/io/client_port.h"
 
 namespace flotilla::cli::copy {
 
@@ -83,15 +84,21 @@ class FakeStore final : public Source, public Writer {
   }
   absl::Status Delete(const std::string& key) override { return Put(key, Item(), *this); }
   absl::Status Flush() override {
+    Status no_space;
     for (auto& [key, item] : std::exchange(unflushed_, {})) {
       FLOTILLA_RETURN_IF_ERROR(before_call());
-      Set(key, std::move(item));
+      if (is_full()) {
+        no_space = Status(StatusCode::kResourceExhausted, "full", reason::kDiskFull);
+      } else {
+        Set(key, std::move(item));
+      }
     }
-    return absl::OkStatus();
+    return ToAbsl(no_space);
   }
 
   std::map<std::string, Item> rows;
   bool has_watch = true;
+  std::function<bool()> is_full = [] { return false; };
   std::function<absl::Status()> before_call = absl::OkStatus;
 
  private:

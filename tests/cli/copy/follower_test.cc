@@ -45,6 +45,17 @@ TEST_F(FollowerTest, RefusesOverlappingPrefixes) {
   EXPECT_TRUE(Make("apps/").Begin(cluster_).ok());
 }
 
+TEST_F(FollowerTest, DeletingTheStateAbandonsACopy) {
+  {
+    Follower abandoned = Make("shop/");
+    Copier copier = Start(abandoned.Begin(cluster_).value());
+    ASSERT_EQ(Steps(abandoned, copier), absl::OkStatus());
+  }
+  EXPECT_FALSE(CheckNoOverlap(cluster_, {.prefix = "s"}).ok());
+  ASSERT_TRUE(cluster_.Delete(StateKeys("shop/").state).ok());
+  EXPECT_EQ(ListCopies(cluster_)->size(), 1U);
+}
+
 TEST_F(FollowerTest, CopiesInOtherDatabasesDoNotOverlap) {
   Follower other(cluster_, clock, {.database = 3, .prefix = "app/"});
   ASSERT_EQ(other.Begin(cluster_).status(), absl::OkStatus());
@@ -53,8 +64,7 @@ TEST_F(FollowerTest, CopiesInOtherDatabasesDoNotOverlap) {
 }
 
 TEST_F(FollowerTest, AnotherSourceDeletesNoPartOfAFinishedCopy) {
-  const CopyState finished{
-      .source = "first", .excluded = {"shop/config/"}, .is_finished = true, .update = 1};
+  const CopyState finished{.source = "first", .excluded = {"shop/config/"}, .update = 1};
   ASSERT_TRUE(cluster_.Put(StateKeys("shop/").state, EncodeState(finished)).ok());
   for (const char* prefix : {"s", "shop/", "shop/users/"}) {
     EXPECT_FALSE(CheckMayDelete(cluster_, "second", {.prefix = prefix}).ok()) << prefix;

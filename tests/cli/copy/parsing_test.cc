@@ -53,7 +53,7 @@ TEST(RespReaderTest, RefusesMalformedHugeAndDeepReplies) {
 
 TEST(CopyStateTest, KeepsItsFormat) {
   const std::string stored =
-      R"({"answered_request":1,"complete_unix_ms":2,"cursor":"/w==","error":"e","finished":true,)"
+      R"({"answered_request":1,"complete_unix_ms":2,"cursor":"/w==","error":"e",)"
       R"("format":1,"must_scan_target":true,"phase":2,"position":"AA==","run":3,"scanned_keys":4,)"
       R"("skipped":{"why":1},"skipped_keys":{"/w==":"why"},"source":"s","update":5})";
   EXPECT_EQ(EncodeState(DecodeState(stored).value()), stored);

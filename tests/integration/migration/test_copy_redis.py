@@ -4,7 +4,7 @@ import contextlib
 import pathlib
 import signal
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 
 import pytest
 
@@ -14,6 +14,7 @@ from chaos.clusters.processes import stop, wait_until
 from chaos.clusters.redis_server import RedisServer
 from chaos.drills.migration.stores import RedisStore, Row, differences
 from chaos.drills.migration.target import Target
+from web import ADA_PASSWORD, ROOT_PASSWORD, add_users, as_root
 
 TOO_LARGE = b"x" * (2**20 + 1)
 LATER_MS = int(time.time() + 3600) * 1000
@@ -147,6 +148,39 @@ def test_a_lost_source_leaves_the_copy_intact(server: RedisServer, source: Redis
     assert "no copier" in target.copy("--finish", code=4).stderr
     assert target.copy("--finish", "--force").stdout.startswith("finished")
     assert target.dump() == ROWS
+
+
+def test_a_full_target_takes_deletions_and_can_be_finished(
+        source: RedisStore, make_flotilla: Callable[..., Target]) -> None:
+    target, shop = make_flotilla("target"), ("--prefix", "shop/")
+    node, = target.nodes
+    add_users(node)
+    as_root(node, "role", "add", "copier", "--read", "{flotilla-copy}", "--write",
+            "{flotilla-copy}")
+    as_root(node, "user", "grant", "ada", "copier")
+    as_root(node, "user", "limit", "ada", "--stored", "500KiB")
+    target.command[:0] = ["env", "FLOTILLA_USER=ada", f"FLOTILLA_PASSWORD={ADA_PASSWORD}"]
+    target.client.execute_command("auth", "root", ROOT_PASSWORD)
+    rows = {b"shop/a": Row(b"1"), b"shop/hash": Row({b"f": b"1"}),
+            b"shop/list": Row([b"x" * 1000] * 300)}
+
+    def fill() -> None:
+        source.client.set("shop/ballast", b"x" * 2**20)
+        target.await_note("is limited to")
+
+    source.client.set("shop/old", "1")
+    with target.following(source.url, *shop) as copier:
+        target.await_copy(*shop)
+        fill()
+        source.write({**rows, b"shop/old": None})
+        wait_until(lambda: not target.client.exists("shop/old"), "the deletion arrives")
+        source.client.delete("shop/ballast")
+        target.await_copy(*shop)
+        assert target.dump() == rows and stop(copier) == 0
+    with target.following(source.url, *shop) as copier:
+        fill()
+        assert target.copy("--finish", "--force", *shop).stdout.startswith("finished")
+        assert copier.wait(30) == 0
 
 
 def test_a_skipped_key_is_no_deletion(source: RedisStore, target: Target) -> None:
