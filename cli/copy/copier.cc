@@ -94,7 +94,7 @@ absl::Status Copier::Subscribe() {
     return absl::OkStatus();
   }
   if (now.continuity == Continuity::kReplaced && !options_.force) {
-    return RefuseSource("the source is another store than before, or was restored from a backup");
+    return RefuseSource("the source is another store than before, or was restored or recovered");
   }
   if (std::exchange(state_.position, std::move(now.position)).empty()) {
     scan_began_ = sides_.clock.Now();
@@ -112,6 +112,10 @@ absl::Status Copier::Poll() {
   const Millis wait = state_.phase == Phase::kScanned ? kPollWait : Millis(0);
   FLOTILLA_ASSIGN_OR_RETURN(Changes changes, sides_.source.Poll(wait));
   if (!sides_.source.subscribed()) return absl::OkStatus();
+  if (changes.may_have_shifted_ttls) {
+    options_.on_note("the source's clock may have stopped or jumped; comparing all TTLs");
+    Enter(Phase::kScanSource);
+  }
   changes_ = Batch{.keys = std::vector<std::string>(changes.keys.begin(), changes.keys.end()),
                    .next = std::move(changes.position),
                    .complete_at = changes.complete_at};

@@ -81,6 +81,7 @@ class Copier {
   const Totals& totals() const { return totals_; }
   // By reason, and with the source's omissions that the user did not ask for.
   CountsByReason CountSkipped() const;
+  void RefreshOmissions() const { sides_.source.RefreshOmissions(); }
 
  private:
   struct Batch {

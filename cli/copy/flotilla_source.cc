@@ -8,9 +8,12 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "backup/hint.h"
+#include "base/decimal.h"
 #include "base/status_macros.h"
 #include "cli/copy/flotilla_store.h"
+#include "cli/io/context.h"
 #include "cli/io/database_clients.h"
+#include "client/shell/grpc_cluster.h"
 #include "client/shell/grpc_connection.h"
 #include "flotilla/client.h"
 #include "flotilla/v1/cluster_service.grpc.pb.h"
@@ -24,22 +27,29 @@ absl::Status AtSource(const absl::Status& status) {
   return absl::Status(status.code(), absl::StrCat("the source: ", status.message()));
 }
 
-// Asks any node for its cluster's id, on a connection that it keeps.
-class ClusterIdReader {
+// Asks the source's nodes about their cluster.
+class SourceNodes {
  public:
-  ClusterIdReader(std::vector<std::string> endpoints, client::Login login, Millis timeout)
+  SourceNodes(std::vector<std::string> endpoints, client::Login login, Millis timeout)
       : given_(std::move(endpoints)), known_(given_), login_(std::move(login)), timeout_(timeout) {}
 
-  absl::StatusOr<uint64_t> Read() {
+  // Asks any node, on a connection that it keeps.
+  absl::StatusOr<uint64_t> ReadId() {
     absl::StatusOr<uint64_t> id;
     for (size_t tried = 0; tried < known_.size() && !(id = ReadFromOne()).ok(); ++tried) {
       channel_.reset();
       ++turn_;
       if (absl::IsUnauthenticated(id.status())) {
-        return login_.RenewSince(login_.generation()) ? Read() : id;
+        return login_.RenewSince(login_.generation()) ? ReadId() : id;
       }
     }
     return id;
+  }
+
+  absl::StatusOr<ClusterStatus> Describe() const {
+    ClusterStatus cluster = client::AskAllNodes(known_, login_, timeout_ / 4);
+    if (cluster.shards().empty()) return absl::UnavailableError("the source reports no shards");
+    return cluster;
   }
 
   std::string endpoints() const { return absl::StrJoin(given_, ","); }
@@ -80,7 +90,7 @@ class FlotillaSource final : public Source {
       : options_(std::move(options)),
         target_id_(target_id),
         clock_(clock),
-        ids_(options_.url.endpoints, std::move(login), options_.timeout) {}
+        nodes_(options_.url.endpoints, std::move(login), options_.timeout) {}
 
   absl::StatusOr<KeyPage> List(const std::string& cursor) override {
     if (id_ == 0) FLOTILLA_RETURN_IF_ERROR(Connect());
@@ -98,19 +108,21 @@ class FlotillaSource final : public Source {
     FLOTILLA_RETURN_IF_ERROR(Connect());
     const bool is_same = position.starts_with(PositionStem());
     if (is_same) {
-      const Status resumed = StartWatch(position.substr(PositionStem().size()));
+      const Status resumed = Resume(position.substr(PositionStem().size()));
       if (resumed.ok()) return Subscribed{Continuity::kResumed, position};
       if (resumed.reason() != reason::kCompacted) return AtSource(ClusterError(resumed));
     }
     FLOTILLA_RETURN_IF_ERROR(AtSource(ClusterError(StartWatch(""))));
+    serving_at_ = clock_.Now();
     const bool is_other = !is_same && !position.empty();
-    return Subscribed{is_other ? Continuity::kReplaced : Continuity::kMissed, collected_.position};
+    return Subscribed{is_other ? Continuity::kReplaced : Continuity::kMissed, EncodePosition()};
   }
 
   bool subscribed() const override { return is_subscribed_; }
   // Only database 0 has watches.
   bool reports_changes() const override { return own_database() == 0; }
   std::vector<Omission> omissions() const override { return omissions_; }
+  void RefreshOmissions() override { next_search_ = MonoTime(); }
   bool has_unreadable_databases() const override {
     return clients_.has_value() && clients_->has_denied();
   }
@@ -118,7 +130,7 @@ class FlotillaSource final : public Source {
   absl::StatusOr<Changes> Poll(Millis wait) override {
     if (!reports_changes()) {
       std::this_thread::sleep_for(wait);
-      return collected_;
+      return Changes();
     }
     FLOTILLA_RETURN_IF_ERROR(FindOmissions());
     // The client reads only a few batches ahead, so a backlog arrives piece by piece.
@@ -132,7 +144,7 @@ class FlotillaSource final : public Source {
       if (!batch.has_value()) continue;
       if (!batch->ok()) {
         Unsubscribe();
-        if (batch->status().reason() == reason::kCompacted) break;
+        if (batch->status().reason() == reason::kCompacted) return Changes();
         return AtSource(ClusterError(batch->status()));
       }
       Collect(**batch, now);
@@ -140,7 +152,12 @@ class FlotillaSource final : public Source {
         end = std::max(end, clock_.Now() + kBacklogWait);
       }
     }
-    return std::exchange(collected_, Changes{.position = collected_.position});
+    if (collected_.complete_at.has_value()) {
+      FLOTILLA_ASSIGN_OR_RETURN(collected_.may_have_shifted_ttls,
+                                HadOutageBefore(*collected_.complete_at));
+    }
+    collected_.position = EncodePosition();
+    return std::exchange(collected_, Changes());
   }
 
  private:
@@ -150,8 +167,40 @@ class FlotillaSource final : public Source {
                         own_database() == 0 ? "" : absl::StrCat("/", own_database()), " ");
   }
 
+  std::string EncodePosition() const {
+    const WallTime serving = clock_.WallNow() - (clock_.Now() - serving_at_);
+    return absl::StrCat(PositionStem(), serving.time_since_epoch() / Millis(1), " ", cursor_);
+  }
+
+  // `rest` is a position without its stem.
+  Status Resume(const std::string& rest) {
+    const size_t space = rest.find(' ');
+    const WallTime serving(Millis(ParseNumber<int64_t>(rest.substr(0, space)).value_or(0)));
+    serving_at_ = clock_.Now() - std::chrono::abs(clock_.WallNow() - serving);
+    return StartWatch(rest.substr(space + 1));
+  }
+
+  // Takes the times at which the source has served. A gap between them may be the copier's own
+  // fault, so it counts as an outage only if a node has started since it began.
+  absl::StatusOr<bool> HadOutageBefore(MonoTime serving_at) {
+    constexpr Millis kHarmlessGap{2000};
+    bool has_restarted = false;
+    if (serving_at - serving_at_ > kHarmlessGap) {
+      FLOTILLA_ASSIGN_OR_RETURN(const ClusterStatus cluster, nodes_.Describe());
+      const auto seconds = (clock_.Now() - serving_at_) / std::chrono::seconds(1);
+      has_restarted = std::ranges::any_of(cluster.nodes, [&](const NodeStatus& node) {
+        return node.resources.has_value() &&
+               std::cmp_less_equal(node.resources->uptime_seconds, seconds);
+      });
+      // The wait for a silent node would otherwise be the next gap.
+      if (AllShardsHaveLeaders(cluster)) serving_at = clock_.Now();
+    }
+    serving_at_ = std::max(serving_at_, serving_at);
+    return has_restarted;
+  }
+
   absl::Status Connect() {
-    FLOTILLA_ASSIGN_OR_RETURN(const uint64_t id, ids_.Read());
+    FLOTILLA_ASSIGN_OR_RETURN(const uint64_t id, nodes_.ReadId());
     if (id == target_id_) {
       return backup::WithHint(
           absl::InvalidArgumentError("the source and the target are the same cluster"),
@@ -159,9 +208,9 @@ class FlotillaSource final : public Source {
     }
     if (id == id_) return absl::OkStatus();
     DatabaseClients clients([this](uint32_t database) -> StatusOr<std::unique_ptr<KvClient>> {
-      auto client = Client::Connect(ids_.endpoints(), {.timeout = options_.timeout,
-                                                       .credentials = options_.url.credentials,
-                                                       .database = database});
+      auto client = Client::Connect(nodes_.endpoints(), {.timeout = options_.timeout,
+                                                         .credentials = options_.url.credentials,
+                                                         .database = database});
       if (!client.ok()) return client.status();
       return std::unique_ptr<KvClient>(*std::move(client));
     });
@@ -176,7 +225,7 @@ class FlotillaSource final : public Source {
 
   // The client moves on to a restored cluster without notice.
   absl::Status Confirm(const absl::Status& read) {
-    FLOTILLA_ASSIGN_OR_RETURN(const uint64_t id, ids_.Read());
+    FLOTILLA_ASSIGN_OR_RETURN(const uint64_t id, nodes_.ReadId());
     if (id == id_) return AtSource(read);
     Unsubscribe();
     return absl::DataLossError("another cluster has taken the source's place");
@@ -213,7 +262,6 @@ class FlotillaSource final : public Source {
 
   Status StartWatch(std::string cursor) {
     if (!reports_changes()) {
-      collected_ = {.position = PositionStem()};
       is_subscribed_ = true;
       return Status();
     }
@@ -234,14 +282,14 @@ class FlotillaSource final : public Source {
   // `before` precedes the moment that the batch's lag refers to.
   void Collect(const WatchBatch& batch, MonoTime before) {
     for (const WatchEvent& event : batch.events) collected_.Add(event.entry.key);
-    collected_.position = PositionStem() + batch.cursor;
+    cursor_ = batch.cursor;
     if (batch.lag.has_value()) collected_.complete_at = before - *batch.lag;
   }
 
   const SourceOptions options_;
   const uint64_t target_id_;
   const Clock& clock_;
-  ClusterIdReader ids_;
+  SourceNodes nodes_;
   uint64_t id_ = 0;  // of the cluster that client_ was made for
   std::optional<DatabaseClients> clients_;
   KvClient* client_ = nullptr;
@@ -249,6 +297,8 @@ class FlotillaSource final : public Source {
   std::optional<Watcher> watcher_;
   bool is_subscribed_ = false;
   Changes collected_;
+  std::string cursor_;   // after the collected changes
+  MonoTime serving_at_;  // Poll has reported all outages before this time
   std::vector<Omission> omissions_;
   MonoTime next_search_;
 };

@@ -150,7 +150,10 @@ absl::Status Follower::Save(const Copier& copier) {
 absl::Status Follower::Replace(const StoredCopy& stored, const Copier& copier) {
   if (is_finished_) return absl::OkStatus();
   const uint64_t request = stored.request.has_value() ? stored.request->created_version : 0;
-  if (std::exchange(request_, request) != request) request_seen_at_ = clock_.Now();
+  if (std::exchange(request_, request) != request) {
+    request_seen_at_ = clock_.Now();
+    copier.RefreshOmissions();
+  }
   CopyState state{.source = options_.source,
                   .excluded = options_.excluded,
                   .checkpoint = copier.checkpoint(),

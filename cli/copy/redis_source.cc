@@ -49,6 +49,31 @@ uint64_t NumberAfter(std::string_view line, std::string_view label) {
   return ParseNumber<uint64_t>(line.substr(0, line.find(','))).value_or(0);
 }
 
+// Redis expires keys by its wall clock, so a jump of that clock changes all their TTLs.
+class ClockJumpDetector {
+ public:
+  // `info` is a reply to INFO. Its time lies between `asked` and `answered`.
+  bool HasJumped(std::string_view info, MonoTime asked, MonoTime answered) {
+    constexpr Millis kTolerance{1000};
+    const auto micros = ParseNumber<int64_t>(InfoField(info, "server_time_usec"));
+    if (!micros.has_value()) return false;
+    const Millis time(*micros / 1000);
+    const Millis least = time - std::chrono::ceil<Millis>(answered.time_since_epoch());
+    const Millis most = time - std::chrono::floor<Millis>(asked.time_since_epoch());
+    least_ = std::max(least_, least);
+    most_ = std::min(most_, most);
+    if (least_ - most_ <= kTolerance) return false;
+    least_ = least;
+    most_ = most;
+    return true;
+  }
+
+ private:
+  // How far the server's clock is ahead of the copier's, by all replies since the last jump.
+  Millis least_ = Millis::min();
+  Millis most_ = Millis::max();
+};
+
 class RedisSource final : public Source {
  public:
   RedisSource(SourceOptions options, const Clock& clock)
@@ -94,6 +119,7 @@ class RedisSource final : public Source {
     Close();
     is_following_ = true;
     identity_.clear();
+    clocks_.clear();
     FLOTILLA_RETURN_IF_ERROR(Connect());
     for (const RedisPrimaries::Node& node : primaries_->nodes()) {
       FLOTILLA_ASSIGN_OR_RETURN(auto feed, CloseOnError(OpenFeed(node.member.endpoint)));
@@ -187,7 +213,9 @@ class RedisSource final : public Source {
   absl::Status Inspect() {
     std::vector<Omission> found;
     for (const RedisPrimaries::Node& node : primaries_->nodes()) {
+      const MonoTime asked = clock_.Now();
       FLOTILLA_ASSIGN_OR_RETURN(const Reply info, node.connection->Call({"INFO"}));
+      has_clock_jumped_ |= clocks_[node.member.endpoint].HasJumped(info.text, asked, clock_.Now());
       // A replica cannot say how far behind it is.
       if (InfoField(info.text, "role") != "master" &&
           (is_following_ || InfoField(info.text, "master_link_status") != "up")) {
@@ -376,7 +404,8 @@ class RedisSource final : public Source {
 
   absl::StatusOr<Changes> Collect() {
     if (unanswered_pings_ == 0) FLOTILLA_RETURN_IF_ERROR(Ping());
-    Changes changes{.position = identity_};
+    Changes changes{.position = identity_,
+                    .may_have_shifted_ttls = std::exchange(has_clock_jumped_, false)};
     while (unanswered_pings_ > 0 && !changes.full()) {
       RedisConnection& feed = *feeds_[unanswered_pings_ - 1];
       FLOTILLA_ASSIGN_OR_RETURN(const Reply message, feed.Receive());
@@ -404,6 +433,8 @@ class RedisSource final : public Source {
   std::map<std::string, std::unique_ptr<RedisConnection>> others_;  // that the URL lists
   std::string identity_;
   std::vector<Omission> omissions_;
+  std::map<std::string, ClockJumpDetector> clocks_;  // by endpoint
+  bool has_clock_jumped_ = false;
   bool is_following_ = false;
   bool has_left_cluster_ = false;
   std::vector<std::unique_ptr<RedisConnection>> feeds_;

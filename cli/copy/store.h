@@ -117,6 +117,8 @@ struct Changes {
   std::string position;  // from which Subscribe resumes after these changes
   // Every change that the source acknowledged between Subscribe and this time has been reported.
   std::optional<MonoTime> complete_at;
+  // The source's clock may have stopped or jumped, which changes TTLs without naming any key.
+  bool may_have_shifted_ttls = false;
 
   void Add(const std::string& key) {
     if (keys.insert(key).second) bytes += sizeof(std::string) + key.size();
@@ -164,6 +166,8 @@ class Source : public Store {
   // Whether there are databases that the user may not read, and that `omissions` therefore lacks.
   virtual bool has_unreadable_databases() const { return false; }
   virtual std::vector<Omission> omissions() const { return {}; }
+  // Makes the next Poll look for omissions, if it otherwise does so only now and then.
+  virtual void RefreshOmissions() {}
 };
 
 // Writes to the target in the background. Write a key at most once between two calls of Flush.

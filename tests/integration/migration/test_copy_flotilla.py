@@ -1,14 +1,17 @@
 """`flotilla copy` between two Flotilla clusters."""
 
+import contextlib
 import pathlib
 import shutil
 import signal
 import time
 from collections.abc import Callable
 
+import pytest
+
 from chaos.clusters.grpc_cluster import GrpcCluster
 from chaos.clusters.node import wait_until_ready
-from chaos.clusters.processes import wait_until
+from chaos.clusters.processes import stop, wait_until
 from chaos.drills.migration.stores import Row, differences
 from chaos.drills.migration.target import Target
 from flotilla import Client
@@ -53,6 +56,38 @@ def test_a_standby_outlives_restarts_and_its_source(make_flotilla: Callable[...,
     target.copy("--finish", "--force")
     assert 0 < target.complete_until() <= lost_at
     assert not differences(rows, target.dump())
+
+
+@pytest.mark.parametrize("is_copier_down", [False, True])
+def test_ttls_that_an_outage_extends(make_flotilla: Callable[..., Target], target: Target,
+                                     is_copier_down: bool) -> None:
+    source = make_flotilla("source", "--expiry.max-outage=0s")
+    node, = source.nodes
+    source.write(ROWS)
+    with contextlib.ExitStack() as stack:
+        copier = stack.enter_context(target.following(source.url))
+        target.await_copy()
+        if is_copier_down:
+            assert stop(copier) == 0
+        node.kill()
+        left_ms = target.client.pttl("ttl")
+        wait_until(lambda: target.client.pttl("ttl") < left_ms - 4000, "the copy's TTL runs on")
+        wait_until_ready([node.start()])
+        if is_copier_down:
+            stack.enter_context(target.following(source.url))
+            target.await_note("resuming")
+        target.copy("--finish")
+    for key in ("ttl", "hash"):
+        assert target.client.pttl(key) > source.client.pttl(key) - 1000
+
+
+def test_finish_sees_a_new_key_in_another_database(make_flotilla: Callable[..., Target],
+                                                   target: Target) -> None:
+    source = make_flotilla("source")
+    with target.following(source.url):
+        target.await_copy()
+        source.database(3).client.set("late", "1")
+        assert "1 in database 3" in target.copy("--finish", code=3).stderr
 
 
 def test_a_cluster_is_not_its_own_source(target: Target) -> None:

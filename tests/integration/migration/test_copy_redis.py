@@ -10,6 +10,7 @@ import pytest
 
 from chaos.clusters.addresses import free_ports
 from chaos.clusters.grpc_cluster import slot_of
+from chaos.clusters.hardware import HOUR, WallClock
 from chaos.clusters.processes import stop, wait_until
 from chaos.clusters.redis_server import RedisServer
 from chaos.drills.migration.stores import RedisStore, Row, differences
@@ -181,6 +182,22 @@ def test_a_full_target_takes_deletions_and_can_be_finished(
         fill()
         assert target.copy("--finish", "--force", *shop).stdout.startswith("finished")
         assert copier.wait(30) == 0
+
+
+def test_ttls_follow_a_jump_of_the_sources_clock(target: Target, tmp_path: pathlib.Path,
+                                                 monkeypatch: pytest.MonkeyPatch) -> None:
+    clock = WallClock(tmp_path / "clock")
+    for name, value in clock.variables.items():
+        monkeypatch.setenv(name, value)
+    with RedisServer(tmp_path / "redis") as server:
+        monkeypatch.undo()
+        source = store_of(server)
+        source.client.set("session", "1", ex=600)
+        with target.following(source.url):
+            target.await_copy()
+            clock.set(-HOUR)
+            target.copy("--finish")
+    assert target.client.ttl("session") > HOUR
 
 
 def test_a_skipped_key_is_no_deletion(source: RedisStore, target: Target) -> None:
