@@ -6,8 +6,10 @@
 #include "gtest/gtest.h"
 #include "kv/redis/commands.h"
 #include "kv/redis/rewritten_bytes.h"
+#include "kv/redis/tree_pages.h"
 #include "kv/rows/rows.h"
 #include "tests/kv/two_shards.h"
+#include "tests/support/golden_file.h"
 
 namespace flotilla::kv {
 namespace {
@@ -43,6 +45,29 @@ class Collections : public TwoShards {
   const std::string x_ = "{foo}x";
   const std::string y_ = "{foo}y";
 };
+
+TEST_F(Collections, TheDataRowOfEachTypeIsAsInTheGoldenFile) {
+  std::string rows;
+  for (const redis::Words& words :
+       {redis::Words{"rpush", "{foo}l", "b", "a"}, redis::Words{"sadd", "{foo}s", "b", "a"},
+        redis::Words{"zadd", "{foo}z", "1.5", "a", "-2", "b"},
+        redis::Words{"xadd", "{foo}x", "5-3", "f", "v"}}) {
+    Ask(words);
+    rows += other_.state().Get(DataRowKey(0, words[1])).value().value_or("");
+  }
+  EXPECT_EQ(tests::ToHex(rows), tests::ToHex(tests::ReadGoldenFile("collections/data_rows.hex")));
+}
+
+// It builds no tree, because the size of pages is not part of the format.
+TEST_F(Collections, ThePartsOfALargeTreeAreAsInTheGoldenFile) {
+  std::string parts = redis::PageField(300);
+  redis::PutPageEntry(parts, {.text = "ab", .page = 300, .count = 64, .bytes = 1000});
+  for (const std::string& member : {std::string("a"), std::string(256, 'a') + "bc"}) {
+    parts += redis::MemberField(member) + redis::EncodeMemberRow("12345678" + member, 9);
+  }
+  parts += EncodeDroppedPages({7, {.pages = {300, 5}, .stamp = 9}});
+  EXPECT_EQ(tests::ToHex(parts), tests::ToHex(tests::ReadGoldenFile("collections/tree_parts.hex")));
+}
 
 TEST_F(Collections, TheReaperSparesAMemberThatWasAddedAgain) {
   Fill();

@@ -198,6 +198,23 @@ TEST(GoldenFormats, ReportsOfABadDisk) {
   EXPECT_EQ(std::get<MetadataReport>(items.at(1)), report);
 }
 
+TEST(GoldenFormats, AWriteLimitAndAReportWithSizes) {
+  ShardReport shard;
+  shard.claim.descriptor = {.shard = ShardId(7), .slot_range = {}, .version = 2};
+  shard.size_sample = {sharding::Slot{5}, sharding::Slot{700}};
+  const MetadataReport report{.self = {.node = NodeId(2)}, .shards = {shard}, .nodes_digest = 5};
+  EnvelopeWriter writer;
+  writer.Add(WriteLimit{ShardId(7), {NodeId(2), ReplicaId(3)}, 1 << 20}, kGoldenTime);
+  writer.Add(report, kGoldenTime);
+  const std::string golden = tests::ReadGoldenFile("disks/write_limit_and_sizes.hex");
+  EXPECT_EQ(tests::ToHex(writer.Take(4)), tests::ToHex(golden));
+  std::vector<PeerItem> items;
+  const auto keep = [&](PeerItem item) { items.push_back(std::move(item)); };
+  ASSERT_EQ(ReadEnvelope(golden, kGoldenTime, keep), absl::OkStatus());
+  EXPECT_EQ(std::get<WriteLimit>(items.at(0)).bytes_per_second, 1u << 20);
+  EXPECT_EQ(std::get<MetadataReport>(items.at(1)), report);
+}
+
 TEST(GoldenFormats, AReportWithAnAlarm) {
   ShardReport shard;
   shard.claim.descriptor = {.shard = ShardId(7), .slot_range = {}, .version = 2};
