@@ -270,6 +270,26 @@ TEST(Node, AWriteThatFindsTheDiskFullWhenItIsAppliedWaitsForSpace) {
   EXPECT_EQ(rig.Get(1, "k"), "v");
 }
 
+TEST(Node, AFullLogOfTwoSegmentsReusesOneSoThatDeletesGoOn) {
+  constexpr uint64_t kSegment = 256 << 10;
+  NodeRig rig(16, 1, 1, [](NodeOptions& options) { options.log.segment_bytes = kSegment; });
+  rig.StartAll();
+  ASSERT_TRUE(rig.AwaitLeader());
+  rig.world().RunFor(std::chrono::seconds(1));
+  // A flush fits, but the log leaves half a segment to the engines.
+  simulation::SimDisk& disk = rig.machine(1).disk();
+  disk.SetCapacity(disk.UsedBytes() + kSegment / 2);
+  const kv::Command remove{.operation = kv::Delete{.key = std::string(4000, 'k')}};
+  for (int round = 0; round < 3; ++round) {
+    Error error;
+    for (int i = 0; i < 100 && error.ok(); ++i) error = rig.Write(1, remove).error;
+    ASSERT_EQ(error.reason, Reason::kDiskFull);
+    ASSERT_EQ(rig.node(1)->Status().log.bytes, 2 * kSegment);
+    ASSERT_TRUE(rig.RunUntil([&] { return rig.logged().Count("log_space_returned") > round; }));
+    ASSERT_TRUE(rig.Write(1, remove).error.ok());
+  }
+}
+
 TEST(Node, ANearlyFullDiskCountsAllRepliesThatASessionWouldStore) {
   constexpr uint64_t kReserve = 64 << 20;
   NodeRig rig(16, 1, 1, [](NodeOptions& options) { options.disk_reserve_bytes = kReserve; });

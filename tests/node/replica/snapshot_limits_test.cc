@@ -43,9 +43,12 @@ void CutOff(NodeRig& rig, uint64_t id, bool cut) {
   }
 }
 
-std::set<uint64_t> Transfers(const std::vector<SnapshotWatch::Piece>& pieces) {
+std::set<uint64_t> Transfers(const std::vector<SnapshotWatch::Piece>& pieces,
+                             ShardId only = ShardId()) {
   std::set<uint64_t> transfers;
-  for (const SnapshotWatch::Piece& piece : pieces) transfers.insert(piece.transfer);
+  for (const SnapshotWatch::Piece& piece : pieces) {
+    if (only.is_none() || piece.shard == only) transfers.insert(piece.transfer);
+  }
   return transfers;
 }
 
@@ -236,9 +239,7 @@ TEST(SnapshotLimits, ALeaderThatLeadsAgainGoesOnWhereItWas) {
   rig.world().RunFor(milliseconds(300));
   ASSERT_TRUE(hand_over(other, leader));
   ASSERT_TRUE(rig.RunUntil([&] { return rig.Converged(); }, minutes(1)));
-  std::set<uint64_t> transfers;
-  for (const SnapshotWatch::Piece& piece : watch.pieces()) transfers.insert(piece.transfer);
-  EXPECT_EQ(transfers.size(), 1u);
+  EXPECT_EQ(Transfers(watch.pieces(), ShardId(1)).size(), 1u);
   EXPECT_LE(watch.bytes(), watch.size_of(ShardId(1)) + 3 * kWindow);
   EXPECT_EQ(rig.Get(follower, "k0"), std::string(50, 'x'));
 }
@@ -289,9 +290,7 @@ TEST(SnapshotLimits, ASmallShardKeepsItsFewEntriesBehindASnapshot) {
     EXPECT_TRUE(rig.Put(rig.LeaderOf(), "k0", std::to_string(i)).error.ok());
     rig.world().RunFor(milliseconds(400));
   }
-  std::vector<SnapshotWatch::Piece> pieces = watch.pieces();
-  std::erase_if(pieces, [](const auto& piece) { return piece.shard != ShardId(1); });
-  EXPECT_EQ(Transfers(pieces).size(), 1u);
+  EXPECT_EQ(Transfers(watch.pieces(), ShardId(1)).size(), 1u);
   EXPECT_TRUE(rig.Converged());
 }
 

@@ -6,6 +6,7 @@
 
 #include "gtest/gtest.h"
 #include "node/node.h"
+#include "node/peer/envelope.h"
 #include "tests/node/node_rig.h"
 #include "tests/support/slot_halves.h"
 
@@ -104,6 +105,49 @@ TEST(NodeSplit, AStoppingLeaderPrefersAMemberThatHasFinishedTheSplit) {
     ASSERT_TRUE(rig.RunUntil([&] { return rig.LeaderOf() != 0 && rig.LeaderOf() != leader; }));
     EXPECT_NE(rig.LeaderOf(), slow);
   }
+}
+
+// The leader has just applied a split, which the member `slow_` has only logged.
+class HandOverAtSplit : public ::testing::Test {
+ protected:
+  void SetUp() override {
+    rig_.StartAll();
+    ASSERT_TRUE(rig_.RunUntil([&] { return IsEverywhere(rig_, kParent); }));
+    leader_ = rig_.LeaderOf();
+    slow_ = leader_ % 3 + 1;
+    rig_.sequences(slow_).Hold(SequenceSource::Use::kApply);
+    rig_.node(leader_)->SplitShard(kParent, {.child = kChild, .at = kMiddle, .shard_version = 1},
+                                   [](const absl::Status&) {});
+    ASSERT_TRUE(
+        rig_.RunUntil([&] { return StatusOf(rig_, leader_, kParent)->shard_version == 2; }));
+  }
+
+  // Sends the balancer's order, and returns whether the slow member becomes the leader.
+  bool HandsOver() {
+    rig_.world().RunFor(milliseconds(500));
+    const Term term = StatusOf(rig_, leader_, kParent)->raft.term;
+    EnvelopeWriter envelope;
+    envelope.Add(ShardOrder{kParent, HandOver{term, NodeId(slow_)}}, MonoTime());
+    rig_.node(leader_)->OnPeerMessage(NodeId(slow_), PeerChannel::kUrgent, envelope.Take());
+    return rig_.RunUntil([&] { return rig_.LeaderOf() == slow_; }, milliseconds(500));
+  }
+
+  NodeRig rig_{1};
+  uint64_t leader_ = 0;
+  uint64_t slow_ = 0;
+};
+
+TEST_F(HandOverAtSplit, WaitsUntilTheSuccessorHasFinishedTheSplit) {
+  EXPECT_FALSE(HandsOver());
+  rig_.sequences(slow_).Release(SequenceSource::Use::kApply);
+  EXPECT_TRUE(HandsOver());
+}
+
+TEST_F(HandOverAtSplit, DoesNotWaitIfTheLeaderIsStuckAtTheSplitToo) {
+  rig_.sequences(leader_).Hold(SequenceSource::Use::kApply);
+  ASSERT_TRUE(HandsOver());
+  rig_.sequences(slow_).Release(SequenceSource::Use::kApply);
+  EXPECT_TRUE(rig_.Put(slow_, Lower(), "v").error.ok());
 }
 
 TEST(NodeSplit, IsRefusedByWhomItCannotBe) {
