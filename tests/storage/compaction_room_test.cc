@@ -1,10 +1,8 @@
 // A background job that ran out of space is not repeated until something speaks for it.
 #include "storage/leveldb/compaction_room.h"
 
-#include <algorithm>
 #include <chrono>
 #include <cstdint>
-#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -210,7 +208,7 @@ class LargeMemtable : public CompactionRoomTest {
                               clock_,
                               pool_,
                               [](const absl::Status& status) { ADD_FAILURE() << status; }};
-  const std::unique_ptr<Engine> engine_ = source_.Open("db", "", /*create=*/true).value();
+  std::unique_ptr<Engine> engine_ = source_.Open("db", "", /*create=*/true).value();
   LogIndex index_;
 };
 
@@ -234,32 +232,74 @@ TEST_F(LargeMemtable, IsFlushedBeforeItOutgrowsTheRoom) {
   EXPECT_GT(engine_->Durable().index, LogIndex());
 }
 
-TEST_F(LargeMemtable, ItsTablesAreCompactedInStepsWhereNoTwoOfThemFit) {
-  Random random(1);
-  std::map<std::string, std::string> rows;
-  for (char round = 'a'; round < 'k'; ++round) {
+class CompactionInSteps : public LargeMemtable {
+ protected:
+  // Flushes a table of about 10 MB, and leaves too little room to compact two of those.
+  void AddTable() {
+    index_ = index_.next();
     WriteBatch batch;
     for (int i = 0; i < 300; ++i) {
-      const std::string key = std::to_string(random.Below(2000));
-      if (random.Chance(1, 4)) {
-        rows.erase(key);
+      const std::string key = std::to_string(random_.Below(2000));
+      if (random_.Chance(1, 4)) {
         batch.Delete(key);
       } else {
-        batch.Put(key, rows[key] = std::string(45'000, round));
+        batch.Put(key, std::string(45'000, static_cast<char>('a' + index_.value())));
       }
     }
+    ApplyTo(rows_, batch);
     disk_.SetCapacity(disk_.UsedBytes() + batch.bytes() + (16 << 20));
-    index_ = index_.next();
     ASSERT_EQ(engine_->Write(batch, index_), absl::OkStatus());
     ASSERT_EQ(engine_->Flush(), absl::OkStatus());
-    ASSERT_TRUE(std::ranges::equal(ReadAll(*engine_), rows, [](const auto& a, const auto& b) {
-      return a.first == b.first && a.second == b.second;
-    }));
+  }
+
+  static void ExpectRows(const StateReader& state, const Rows& rows) {
+    ASSERT_TRUE(ReadAll(state) == rows);
     // Unlike an iterator, a get relies on the order of the levels.
-    for (const auto& [key, value] : rows) ASSERT_TRUE(engine_->Get(key).value() == value) << key;
+    for (const auto& [key, value] : rows) ASSERT_TRUE(state.Get(key).value() == value) << key;
+  }
+
+  Random random_{1};
+  Rows rows_;
+};
+
+TEST_F(CompactionInSteps, GoesOnWhereNoTwoTablesFit) {
+  for (int i = 0; i < 10; ++i) {
+    AddTable();
+    ExpectRows(*engine_, rows_);
   }
   EXPECT_LT(engine_->Stats().level0_files, 4);
   EXPECT_EQ(disk_.counts().no_space, 0u);
+}
+
+TEST_F(CompactionInSteps, KeepsTheRowsOfAnOpenView) {
+  for (int i = 0; i < 3; ++i) AddTable();
+  const auto view = engine_->OpenView().value();
+  const Rows viewed = rows_;
+  for (int i = 0; i < 5; ++i) AddTable();
+  EXPECT_LT(engine_->Stats().level0_files, 4);
+  EXPECT_EQ(disk_.counts().no_space, 0u);
+  ExpectRows(*view, viewed);
+  ExpectRows(*engine_, rows_);
+  const std::string note = view->SaveTo(disk_, "view").value();
+  ExpectRows(*source_.OpenReadOnly("view", note).value(), viewed);
+}
+
+// The child of a split and the copy for a backup link the tables, so a step frees none of them.
+TEST_F(CompactionInSteps, LosesNothingIfACheckpointHoldsItsInputsAndGoesOnAfterwards) {
+  for (int i = 0; i < 3; ++i) AddTable();
+  const std::string note = engine_->Checkpoint("copy").value();
+  const Rows copied = rows_;
+  for (int i = 0; i < 5 && disk_.counts().no_space == 0; ++i) AddTable();
+  ASSERT_EQ(disk_.counts().no_space, 1u);
+  ExpectRows(*source_.OpenReadOnly("copy", note).value(), copied);
+
+  ASSERT_EQ(disk_.RemoveTree("copy"), absl::OkStatus());
+  engine_.reset();
+  engine_ = source_.Open("db", "", /*create=*/false).value();
+  for (int i = 0; i < 3; ++i) AddTable();
+  EXPECT_LT(engine_->Stats().level0_files, 4);
+  EXPECT_EQ(disk_.counts().no_space, 1u);
+  ExpectRows(*engine_, rows_);
 }
 
 TEST_F(EngineShortOfSpace, RefusesWritesInsteadOfFailingAgainAndGoesOnWithMoreRoom) {
