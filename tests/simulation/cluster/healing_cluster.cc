@@ -1,11 +1,12 @@
 #include "tests/simulation/cluster/healing_cluster.h"
 
-#include <algorithm>
 #include <chrono>
 #include <memory>
 #include <numeric>
 #include <utility>
 #include <vector>
+
+#include "tests/simulation/cluster/world/replica_facts.h"
 
 namespace flotilla::simulation {
 
@@ -132,7 +133,8 @@ void HealingCluster::Heal() {
     machine.clock().SetRate(1'000'000);
     machine.SurviveCalls();
     // A replica that a disk error has stopped needs a restart of its process.
-    if (run_.options.HasDiskFaults() && HasFailedReplica(node)) run_.nemesis->Crash(node, false);
+    if (run_.options.HasDiskFaults() && HasFailedReplica(*run_.host, node, shards_.Groups()))
+      run_.nemesis->Crash(node, false);
     if (machine.running()) machine.executor().Stall(run_.world.now());
     machine.disk().SetOptions(disk);
     supervisor_.StartSoon(node);
@@ -151,13 +153,6 @@ void HealingCluster::MaybeBreakOneLink() {
   run_.record.Mark("cluster.link_stays_broken");
   // Both ends notice the silence, and find a relay.
   runner_.RunUntil(run_.world.now() + std::chrono::seconds(2));
-}
-
-bool HealingCluster::HasFailedReplica(NodeIndex node) const {
-  return std::ranges::any_of(shards_.Groups(), [this, node](ShardId group) {
-    const auto replica = run_.host->ReplicaOf(node, group);
-    return replica.has_value() && replica->failed;
-  });
 }
 
 RunResult HealingCluster::Finish(uint64_t calls, uint64_t acknowledged) {

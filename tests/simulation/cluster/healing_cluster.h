@@ -61,7 +61,6 @@ class HealingCluster {
   void AddChange(const std::string& name, Duration interval, const std::function<void()>& change);
   void OnStopped(NodeIndex node, const absl::Status& why);
   bool KnowEachOther(NodeIndex count) const;
-  bool HasFailedReplica(NodeIndex node) const;
 
   const MayStop may_stop_;
   ClusterRun run_;

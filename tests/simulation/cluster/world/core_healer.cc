@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 
+#include "tests/simulation/cluster/world/replica_facts.h"
 #include "tests/simulation/machine/sim_network.h"
 
 namespace flotilla::simulation {
@@ -43,7 +44,8 @@ void CoreHealer::HealCore() {
       machine.SurviveCalls();
       // A replica that a disk error stopped needs a restart of its process. Its group could replace
       // it only with a majority of other replicas.
-      if (run_.options.HasDiskFaults() && HasFailedReplica(node)) run_.nemesis->Crash(node, false);
+      if (run_.options.HasDiskFaults() && HasFailedReplica(*run_.host, node, shards_.Groups()))
+        run_.nemesis->Crash(node, false);
       if (machine.running()) machine.executor().Stall(run_.world.now());
       SimDiskOptions disk = run_.options.machine.disk;
       disk.stall = 0;
@@ -78,14 +80,6 @@ bool CoreHealer::MembersMayChange() const {
     }
   }
   return false;
-}
-
-bool CoreHealer::HasFailedReplica(NodeIndex node) const {
-  const std::vector<ShardId> groups = shards_.Groups();
-  return std::any_of(groups.begin(), groups.end(), [this, node](ShardId group) {
-    const auto replica = run_.host->ReplicaOf(node, group);
-    return replica.has_value() && replica->failed;
-  });
 }
 
 // The first three initial nodes keep the metadata shard until its members change.

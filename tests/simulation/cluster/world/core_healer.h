@@ -32,7 +32,6 @@ class CoreHealer {
  private:
   // Returns whether an operator, the balancer or a repair may have changed the members of a group.
   bool MembersMayChange() const;
-  bool HasFailedReplica(NodeIndex node) const;
   bool HasMetadataQuorum(const std::vector<NodeIndex>& nodes) const;
 
   ClusterRun& run_;

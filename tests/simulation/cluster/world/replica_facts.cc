@@ -9,6 +9,13 @@ bool HasMemberOn(const std::vector<raft::Member>& members, NodeId node) {
                      [node](const raft::Member& member) { return member.node == node; });
 }
 
+bool HasFailedReplica(const ClusterHost& host, NodeIndex node, const std::vector<ShardId>& groups) {
+  return std::ranges::any_of(groups, [&](ShardId group) {
+    const auto replica = host.ReplicaOf(node, group);
+    return replica.has_value() && replica->failed;
+  });
+}
+
 // A failed flush explains only this message. A state that is missing or disagrees with the log is a
 // bug.
 bool IsEngineFault(const std::string& failure) {

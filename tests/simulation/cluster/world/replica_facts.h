@@ -6,11 +6,14 @@
 #include <vector>
 
 #include "raft/configuration.h"
+#include "tests/simulation/cluster/cluster_host.h"
 
 namespace flotilla::simulation {
 
 // Returns whether one of the members is on `node`.
 bool HasMemberOn(const std::vector<raft::Member>& members, NodeId node);
+
+bool HasFailedReplica(const ClusterHost& host, NodeIndex node, const std::vector<ShardId>& groups);
 
 // Returns whether an injected engine fault explains the failure of a replica.
 bool IsEngineFault(const std::string& failure);

@@ -169,47 +169,50 @@ void LeaseActions::AwaitLock(Caller& caller) {
   if (waits) caller.done(false);
 }
 
+void LeaseActions::LockAndRevoke(const Lease& lease, size_t place,
+                                 const std::shared_ptr<LockQueue>& queue) {
+  v1::PipelineOperation take;
+  const auto fill = [&](auto& request) {
+    request.set_lease_id(lease.id);
+    request.set_key(queue->key);
+  };
+  // The first one replaces whatever the key is.
+  place == 0 ? fill(*take.mutable_lease_put()) : fill(*take.mutable_lock());
+  if (place > 0) take.mutable_lock()->set_wait_ms(3'000);
+  CallAsHolder(lease, take, [=, this, &lease](bool, const v1::PipelineResult& result) {
+    if (result.has_lease_put() || result.lock().acquired()) queue->holders.push_back(place);
+    v1::PipelineOperation revoke;
+    revoke.mutable_revoke_lease()->set_lease_id(lease.id);
+    context_.run.After(
+        std::max(queue->all_wait_at - context_.run.world.now(), Duration(milliseconds(20))),
+        [=, this, &lease] { CallAsHolder(lease, revoke, [](bool, const auto&) {}); });
+  });
+}
+
 // Each of the leases asks for the lock a while after the one before, and ends once it has had it.
 std::string LeaseActions::AwaitLockInTurn(const std::function<void(Duration)>& run_for) {
   constexpr size_t kWaiters = 4;
   const std::vector<std::string>& keys = random_.Pick(context_.options.slots);
-  const auto holders = std::make_shared<std::vector<size_t>>();
   const Duration all_wait_at = context_.run.world.now() + kWaiters * milliseconds(150);
-  const auto lock = [=, this, key = random_.Pick(keys)](size_t place, const Lease& lease) {
-    v1::PipelineOperation take;
-    const auto fill = [&](auto& request) {
-      request.set_lease_id(lease.id);
-      request.set_key(key);
-    };
-    // The first one replaces whatever the key is.
-    place == 0 ? fill(*take.mutable_lease_put()) : fill(*take.mutable_lock());
-    if (place > 0) take.mutable_lock()->set_wait_ms(3'000);
-    CallAsHolder(lease, take, [=, this, &lease](bool, const v1::PipelineResult& result) {
-      if (result.has_lease_put() || result.lock().acquired()) holders->push_back(place);
-      v1::PipelineOperation revoke;
-      revoke.mutable_revoke_lease()->set_lease_id(lease.id);
-      context_.run.After(
-          std::max(all_wait_at - context_.run.world.now(), Duration(milliseconds(20))),
-          [=, this, &lease] { CallAsHolder(lease, revoke, [](bool, const auto&) {}); });
-    });
-  };
+  const auto queue = std::make_shared<LockQueue>(LockQueue{random_.Pick(keys), all_wait_at});
   for (size_t place = 0; place < kWaiters; ++place) {
     v1::PipelineOperation grant;
     grant.mutable_grant_lease()->set_key(keys[0]);
     grant.mutable_grant_lease()->set_ttl_ms(2'000);
-    CallAsHolder({.login = context_.logins[0]}, grant,
-                 [=, this](bool is_served, const v1::PipelineResult& result) {
-                   const std::string& id = result.grant_lease().lease_id();
-                   if (is_served)
-                     lock(place, leases_.emplace_back(Lease{id, NameOfLeaseId(Caller{context_}, id),
-                                                            keys, context_.logins[0]}));
-                 });
+    const auto lock = [=, this](bool is_served, const v1::PipelineResult& result) {
+      if (!is_served) return;
+      const std::string& id = result.grant_lease().lease_id();
+      leases_.push_back({id, NameOfLeaseId(Caller{context_}, id), keys, context_.logins[0]});
+      LockAndRevoke(leases_.back(), place, queue);
+    };
+    CallAsHolder({.login = context_.logins[0]}, grant, lock);
     run_for(milliseconds(150));
   }
-  for (int left = 20; left > 0 && holders->size() < kWaiters; --left) run_for(milliseconds(50));
+  const std::vector<size_t>& holders = queue->holders;
+  for (int left = 20; left > 0 && holders.size() < kWaiters; --left) run_for(milliseconds(50));
   run_for(milliseconds(50));
-  if (holders->size() < kWaiters) return "liveness: a free lock does not go to its next waiter";
-  if (!std::ranges::is_sorted(*holders)) return "liveness: waiters get a lock out of turn";
+  if (holders.size() < kWaiters) return "liveness: a free lock does not go to its next waiter";
+  if (!std::ranges::is_sorted(holders)) return "liveness: waiters get a lock out of turn";
   context_.run.record.Mark("lock.served_in_order");
   return "";
 }

@@ -43,11 +43,18 @@ class LeaseActions {
     std::unique_ptr<client::LeaseKeeper> keeper{};
   };
 
+  struct LockQueue {
+    std::string key;
+    Duration all_wait_at;
+    std::vector<size_t> holders{};  // their places, in the order in which they got the lock
+  };
+
   void Grant(Caller& caller);
   void Keep(Lease& lease, const client::GrantedLease& granted);
   void Renew(Lease& lease, client::Call call);
   void Use(Caller& caller);
   void AwaitLock(Caller& caller);
+  void LockAndRevoke(const Lease& lease, size_t place, const std::shared_ptr<LockQueue>& queue);
   void List(Caller& caller, const RequestPtr& request, const std::string& token,
             std::map<std::string, std::vector<std::string>> listed);
   void Administer(Caller& caller);
