@@ -96,7 +96,8 @@ class Schedule:
         episode.recovered = self._recorder.now()
         self.episodes.append(episode)
         if not episode.healed:
-            self._say("the cluster did not get over it")
+            reason = next(self.scene.problems(), "it recovered only after the time limit")
+            self._say(f"the cluster did not get over it: {reason}")
         return episode
 
     def counts(self) -> dict[str, int]:

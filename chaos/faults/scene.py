@@ -93,16 +93,25 @@ class Scene:
 
     def all_serve(self) -> bool:
         """Every node runs and is ready, and every shard has a leader who hears of all replicas."""
-        cluster = self.cluster
-        if cluster.running() != set(self.numbers):
-            return False
-        if not all(cluster.is_ready(number) for number in self.numbers):
-            return False
+        return not any(self.problems())
+
+    def problems(self) -> Iterator[str]:
+        """The reasons why `all_serve` is false, with the cheapest checks first."""
+        for number in sorted(set(self.numbers) - self.cluster.running()):
+            yield f"node {number} is not running"
+        for number in self.numbers:
+            if not self.cluster.is_ready(number):
+                yield f"node {number} is not ready"
         shards = self.shards()
-        return bool(shards) and all(
-            shard["leader_node_id"] and all(replica["state"] == "ok"
-                                            for replica in shard["replicas"])
-            for shard in shards)
+        if not shards:
+            yield "`flotilla shard list` failed or timed out"
+        for shard in shards:
+            name = f"shard {shard['shard_id']}"
+            if not shard["leader_node_id"]:
+                yield f"{name} has no leader"
+            for replica in shard["replicas"]:
+                if replica["state"] != "ok":
+                    yield f"{name} is {replica['state']} on node {replica['node_id']}"
 
 
 def _looks(seconds: float) -> Iterator[None]:
