@@ -46,7 +46,7 @@ from chaos.workloads.redis_port import OF_REDIS_PORT
 from chaos.workloads.redis_queues import OF_REDIS_QUEUES, Queue
 from chaos.workloads.redis_transactions import OF_REDIS_TRANSACTIONS, RedisHotKey
 from chaos.workloads.transactions import OF_TRANSACTIONS
-from chaos.workloads.watch import Watch
+from chaos.workloads.watch import Watch, WatchWithinSlots
 from chaos.workloads.workload import Workload
 
 WARM_UP_SECONDS = 5.0
@@ -57,8 +57,8 @@ STEADY_SHARE = 0.5
 NO_TARGET = 3
 # The workloads that need more than a PlainClient.
 _GRPC_CLIENTS: dict[type[Workload], type[PlainClient]] = {
-    ExactlyOnce: SessionClient, Watch: WatchClient, Lock: LeaseClient,
-    **dict.fromkeys(OF_TRANSACTIONS, TxnClient)}
+    ExactlyOnce: SessionClient, Watch: WatchClient, WatchWithinSlots: WatchClient,
+    Lock: LeaseClient, **dict.fromkeys(OF_TRANSACTIONS, TxnClient)}
 
 
 def say(text: str) -> None:

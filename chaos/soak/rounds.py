@@ -28,6 +28,7 @@ from chaos.soak.data import DataSet
 from chaos.soak.model import Difference, Rows
 from chaos.soak.state import State
 from chaos.workloads.redis_queues import OF_REDIS_QUEUES, OTHER_DATABASE
+from chaos.workloads.watch import Watch, WatchWithinSlots
 
 # Of a round's time, for each of its two passes. The operator's work and the checks take the rest.
 _PASS_SHARE = 0.33
@@ -86,8 +87,10 @@ class Round:
     def __init__(self, options: Options, cluster: SoakCluster, data: DataSet, state: State,
                  is_first_of_run: bool) -> None:
         state.rounds += 1
-        workloads = tuple(kind for kind in options.workloads
-                          if state.trees_from is not None or kind not in OF_REDIS_QUEUES)
+        self._has_version_4 = state.trees_from is not None
+        workloads = options.workloads if self._has_version_4 else tuple(
+            WatchWithinSlots if kind is Watch else kind
+            for kind in options.workloads if kind not in OF_REDIS_QUEUES)
         if not workloads:
             raise RuntimeError("the chosen workloads need cluster version 4")
         self._options = dataclasses.replace(options, seed=state.seed + state.rounds,
@@ -139,8 +142,11 @@ class Round:
 
         seconds = _PASS_SHARE * self._options.seconds
         run.say("a pass over the data, under a snapshot export")
-        with meanwhile(self._export):
+        with contextlib.ExitStack() as export:
+            export.enter_context(meanwhile(self._export))
             write_pass(threading.Event())
+            if not self._has_version_4:
+                export.close()  # Its snapshot would not survive the restarts.
             if self._is_first_of_run:
                 self._upgrade(schedule)
             schedule.scene.take(1, wanted=SPARED_NODE)
@@ -228,7 +234,9 @@ class Round:
             with contextlib.suppress(CommandFailed):
                 self._cluster.run("shard", "scrub")
                 completed = True
-        self._state.add_attempt("scrub", completed)
+        # Release 0.3.0 has no scrub on request.
+        if completed or self._has_version_4:
+            self._state.add_attempt("scrub", completed)
 
     def _read_logs(self) -> None:
         """A scrub replaces a replica that differs, possibly before the soak has read it."""

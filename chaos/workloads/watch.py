@@ -21,6 +21,7 @@ class Watch(Workload):
 
     name = "watch"
     rest_seconds = 5
+    spans_slots = True
 
     def __init__(self, seed: int) -> None:
         super().__init__(seed)
@@ -49,13 +50,21 @@ class Watch(Workload):
             # It aims at a row that has expired, and that the reaper has yet to remove.
             expiring = self._expiring
             third = far + _NAMES[0] if expiring.startswith(prefix) else expiring
-            return self.call("batch", tag_of(prefix), [
-                ["write", key, self.mark()], ["delete", other, None],
-                ["write", third, self.mark()]])
+            steps = [["write", key, self.mark()], ["delete", other, None]]
+            if self.spans_slots:
+                steps.append(["write", third, self.mark()])
+            return self.call("batch", tag_of(prefix), steps)
         return self.call("write", key, self.mark())
 
     def last(self) -> list[Call]:
         return [self.call("read", prefix + name) for prefix in PREFIXES for name in _NAMES]
+
+
+class WatchWithinSlots(Watch):
+    """Before cluster version 4, the events of a transaction across slots may have other versions
+    than its response, so the checker could not match them."""
+
+    spans_slots = False
 
 
 class Watcher(Script):

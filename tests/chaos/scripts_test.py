@@ -2,9 +2,9 @@
 
 import itertools
 
-from chaos.calls import Call, Reply
+from chaos.calls import Call, Reply, tag_of
 from chaos.workloads.lock import Lock
-from chaos.workloads.watch import PREFIXES, Watch, Watcher
+from chaos.workloads.watch import PREFIXES, Watch, Watcher, WatchWithinSlots
 
 
 def polled(cursor: str, *values: str) -> Reply:
@@ -49,3 +49,13 @@ def test_a_lease_is_looked_for_in_the_end_unless_it_was_revoked() -> None:
         script.learn(call, revocation)
     assert [call.value["holder"] for call in workload.last() if call.f == "lease-settled"] == [
         "holder2"]
+
+
+def test_only_the_full_watch_workload_writes_across_slots() -> None:
+    def most_slots(workload: Watch) -> int:
+        calls = [workload.next() for _ in range(500)]
+        return max(len({tag_of(step[1]) for step in call.value})
+                   for call in calls if call.f == "batch")
+
+    assert most_slots(Watch(1)) == 2
+    assert most_slots(WatchWithinSlots(1)) == 1
