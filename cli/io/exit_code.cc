@@ -18,21 +18,13 @@ std::string_view OutcomeText(Outcome outcome) {
   return "outcome unknown";
 }
 
-// A message may quote a misplaced URL. Its password may contain any character, even a space.
-std::string WithoutUrlLogin(std::string text) {
-  const size_t scheme = text.find("://");
-  const size_t at = text.rfind('@');
-  if (at != std::string::npos && scheme < at) text.replace(scheme, at - scheme, "://***");
-  return text;
-}
-
 ExitCode PrintError(std::ostream& err, std::string_view what, const Status& status,
                     std::string_view outcome, std::string_view next_step) {
   err << "error: " << what << ": " << ToString(status.code());
   const bool repeats_code = status.reason() == ToString(status.code());
   if (!status.reason().empty() && !repeats_code) err << ", " << status.reason();
   if (!outcome.empty()) err << " (" << outcome << ")";
-  err << "\nwhy:   " << WithoutUrlLogin(status.message());
+  err << "\nwhy:   " << status.message();
   for (const auto& [name, value] : status.details()) {
     // Connections that failed count as no try, which would contradict the message.
     if (name != "tries" || value != "0") err << "; " << name << ": " << value;
@@ -81,6 +73,18 @@ ExitCode ReportWriteError(std::ostream& err, std::string_view what, const Status
                           std::string_view what_next) {
   return PrintError(err, what, status, OutcomeText(status.outcome()), what_next);
 }
+
+namespace {
+
+// A message may quote a misplaced URL. Its password may contain any character, even a space.
+std::string WithoutUrlLogin(std::string text) {
+  const size_t scheme = text.find("://");
+  const size_t at = text.rfind('@');
+  if (at != std::string::npos && scheme < at) text.replace(scheme, at - scheme, "://***");
+  return text;
+}
+
+}  // namespace
 
 ExitCode ReportUsageError(std::ostream& err, std::string_view why, std::string_view what_next) {
   err << "error: the command line is wrong\n"

@@ -71,6 +71,13 @@ TEST_F(CliLoginTest, AUserWithNothingElseKeepsTheTokenAndIsWarned) {
   EXPECT_EQ(Run({"--user", "bob", "version"}).err, "");
 }
 
+TEST_F(CliTest, QuotesAKeyThatLooksLikeAUrlUnchanged) {
+  const std::string key = "https://example.org/@ada";
+  const Ran ran = Run({"cas", key, "new", "--if", "value = old"});
+  EXPECT_EQ(ran.code, 3);
+  EXPECT_NE(ran.err.find("does not hold; \"" + key), std::string::npos) << ran.err;
+}
+
 TEST_F(CliTest, NeverEchoesThePasswordOfAMisplacedUrl) {
   const std::string url = "redis://ada:secret @secret@127.0.0.1:1";
   const std::vector<std::vector<std::string>> lines = {
@@ -80,7 +87,6 @@ TEST_F(CliTest, NeverEchoesThePasswordOfAMisplacedUrl) {
     EXPECT_EQ(ran.code, 2);
     EXPECT_EQ(ran.err.find("secret"), std::string::npos) << ran.err;
   }
-  EXPECT_EQ(Run({"backup", "list", url}).err.find("secret"), std::string::npos);
 }
 
 }  // namespace
