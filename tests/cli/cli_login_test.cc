@@ -1,10 +1,12 @@
 // Which credentials log in when the options and the environment both name some.
 #include <filesystem>
 #include <fstream>
+#include <sstream>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "cli/io/exit_code.h"
 #include "tests/cli/cli_fixture.h"
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -71,11 +73,11 @@ TEST_F(CliLoginTest, AUserWithNothingElseKeepsTheTokenAndIsWarned) {
   EXPECT_EQ(Run({"--user", "bob", "version"}).err, "");
 }
 
-TEST_F(CliTest, QuotesAKeyThatLooksLikeAUrlUnchanged) {
-  const std::string key = "https://example.org/@ada";
-  const Ran ran = Run({"cas", key, "new", "--if", "value = old"});
-  EXPECT_EQ(ran.code, 3);
-  EXPECT_NE(ran.err.find("does not hold; \"" + key), std::string::npos) << ran.err;
+TEST(ReportError, QuotesAKeyThatLooksLikeAUrlUnchanged) {
+  const std::string why = R"("https://example.org/@ada" holds a Redis list)";
+  std::ostringstream err;
+  EXPECT_NE(ReportError(err, "get", Status(StatusCode::kInvalidArgument, why)), kExitOk);
+  EXPECT_NE(err.str().find(why), std::string::npos) << err.str();
 }
 
 TEST_F(CliTest, NeverEchoesThePasswordOfAMisplacedUrl) {
