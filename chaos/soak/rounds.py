@@ -141,12 +141,11 @@ class Round:
             self._data.write(self._state.groups, seconds, stop)
 
         seconds = _PASS_SHARE * self._options.seconds
-        run.say("a pass over the data, under a snapshot export")
-        with contextlib.ExitStack() as export:
-            export.enter_context(meanwhile(self._export))
+        # Release 0.3.0 revives rows that are deleted during an export (docs/upgrades.md).
+        exports = self._has_version_4
+        run.say("a pass over the data" + (", under a snapshot export" if exports else ""))
+        with meanwhile(self._export) if exports else contextlib.nullcontext():
             write_pass(threading.Event())
-            if not self._has_version_4:
-                export.close()  # Its snapshot would not survive the restarts.
             if self._is_first_of_run:
                 self._upgrade(schedule)
             schedule.scene.take(1, wanted=SPARED_NODE)
