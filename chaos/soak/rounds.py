@@ -29,12 +29,14 @@ from chaos.soak.model import Difference, Rows
 from chaos.soak.state import State
 from chaos.workloads.redis_queues import OF_REDIS_QUEUES, OTHER_DATABASE
 from chaos.workloads.watch import Watch, WatchWithinSlots
+from chaos.workloads.workload import Workload
 
 # Of a round's time, for each of its two passes. The operator's work and the checks take the rest.
 _PASS_SHARE = 0.33
 _EXPORT_ROW_SECONDS = 0.05
 _SCRUB_PAUSE_SECONDS = 1
 _EXIT_NOT_FOUND = 3
+_BEFORE_VERSION_4: dict[type[Workload], type[Workload]] = {Watch: WatchWithinSlots}
 
 
 @contextlib.contextmanager
@@ -89,7 +91,7 @@ class Round:
         state.rounds += 1
         self._has_version_4 = state.trees_from is not None
         workloads = options.workloads if self._has_version_4 else tuple(
-            WatchWithinSlots if kind is Watch else kind
+            _BEFORE_VERSION_4.get(kind, kind)
             for kind in options.workloads if kind not in OF_REDIS_QUEUES)
         if not workloads:
             raise RuntimeError("the chosen workloads need cluster version 4")
