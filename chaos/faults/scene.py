@@ -97,8 +97,9 @@ class Scene:
 
     def problems(self) -> Iterator[str]:
         """The reasons why `all_serve` is false, with the cheapest checks first."""
-        for number in sorted(set(self.numbers) - self.cluster.running()):
-            yield f"node {number} is not running"
+        running = self.cluster.running()
+        for number in sorted(running ^ set(self.numbers)):
+            yield f"node {number} is {'still' if number in running else 'not'} running"
         for number in self.numbers:
             if not self.cluster.is_ready(number):
                 yield f"node {number} is not ready"

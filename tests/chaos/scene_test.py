@@ -25,6 +25,7 @@ def test_a_healthy_cluster_serves():
 
 @pytest.mark.parametrize("fault, reason", [
     ({"running": [1]}, "node 2 is not running"),
+    ({"running": [1, 2, 3]}, "node 3 is still running"),
     ({"ready": [2]}, "node 1 is not ready"),
     ({"leader": 0}, "shard 7 has no leader"),
     ({"state": "behind"}, "shard 7 is behind on node 2"),
