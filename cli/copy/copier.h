@@ -114,7 +114,7 @@ class Copier {
   std::optional<Batch> page_;
   std::optional<Batch> changes_;
   // A following copier goes on past the writes that a full target refuses, because later deletions
-  // may free space. It then owes another scan of both sides.
+  // may free space. It must then scan both sides again.
   absl::Status no_space_;  // in the current step
   bool must_scan_again_ = false;
   std::optional<MonoTime> scanning_since_;  // without a look at the changes

@@ -180,8 +180,8 @@ class FlotillaSource final : public Source {
     return StartWatch(rest.substr(space + 1));
   }
 
-  // Takes the times at which the source has served. A gap between them may be the copier's own
-  // fault, so it counts as an outage only if a node has started since it began.
+  // Called whenever the source has answered. A gap between two calls may be the copier's own
+  // fault, so it counts as an outage only if a node has started since the gap began.
   absl::StatusOr<bool> HadOutageBefore(MonoTime serving_at) {
     constexpr Millis kHarmlessGap{2000};
     bool has_restarted = false;
