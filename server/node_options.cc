@@ -1,5 +1,7 @@
 #include "server/node_options.h"
 
+#include <algorithm>
+
 #include "server/process/version.h"
 #include "storage/disks/reserved_disk.h"
 
@@ -22,7 +24,15 @@ node::NodeOptions NodeOptionsOf(const ServerOptions& options) {
   node.raft.election_timeout_ticks = static_cast<int>(options.election_timeout_ticks);
   node.raft.heartbeat_ticks = static_cast<int>(options.heartbeat_ticks);
   node.raft.quorum_of_one = options.breakage.quorum_of_one;
+  node.disk_reserve_bytes = MinFreeBytesOf(options);
+  // The log may go as far as the engines, whose flushes would otherwise shut it out.
+  node.log.max_keep_free_bytes = options.node.disk_reserve_bytes / 4;
   return node;
+}
+
+uint64_t MinFreeBytesOf(const ServerOptions& options) {
+  // The log reports a full disk at half a segment. Deletes need it, so other writes stop earlier.
+  return std::max(options.node.disk_reserve_bytes, options.node.log.segment_bytes / 4 * 3);
 }
 
 PeerOptions PeerOptionsOf(const ServerOptions& options) {

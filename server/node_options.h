@@ -13,6 +13,8 @@ namespace flotilla::server {
 
 // `options` must have passed through Complete.
 node::NodeOptions NodeOptionsOf(const ServerOptions& options);
+// The free space below which the node refuses writes.
+uint64_t MinFreeBytesOf(const ServerOptions& options);
 PeerOptions PeerOptionsOf(const ServerOptions& options);
 CoreOptions CoreOptionsOf(const ServerOptions& options);
 // Returns how much of the minimum free space the node preallocates as a reserve.

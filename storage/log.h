@@ -127,6 +127,8 @@ struct LogOptions {
   uint64_t segment_bytes = 64ull << 20;
   // Above this size, GroupsPinningOldest names the groups that keep the oldest segments in use.
   uint64_t budget_bytes = 1ull << 30;
+  // Caps the free space that a new segment must leave, once the log has reported a full disk.
+  uint64_t max_keep_free_bytes = UINT64_MAX;
   uint64_t max_batch_bytes = 16ull << 20;
   // LogStatus::overloaded is set while more bytes than this wait for the disk.
   uint64_t max_queued_bytes = 128ull << 20;

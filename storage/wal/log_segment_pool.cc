@@ -140,6 +140,9 @@ void SegmentPool::StartPreparation() {
   // Leave engines the space they need to compact. The first segment is exempt: the node needs it to
   // run.
   job->keep_free_bytes = is_first_ ? 0 : options_.segment_bytes / 2;
+  // By now the node refuses most writes. Releasing old segments takes a record, and so a segment.
+  if (disk_full_)
+    job->keep_free_bytes = std::min(job->keep_free_bytes, options_.max_keep_free_bytes);
   job->take_bytes = options_.segment_bytes;
   job->zero_fill = usual_batch_bytes_ < kLargeBatchBytes;
   job->dir = options_.dir;

@@ -179,6 +179,28 @@ def test_a_collection_that_is_larger_than_the_free_space_can_be_removed(
         cluster.stop()
 
 
+@as_root
+@pytest.mark.parametrize("minimum, segment", [(8, 64), (64, 160)])
+def test_deletes_work_if_a_log_segment_is_larger_than_the_minimum_free_space(
+        make_cluster: Callable[..., GrpcCluster], tmp_path: pathlib.Path, minimum: int,
+        segment: int) -> None:
+    with small_disk(tmp_path / "disk", 250) as disk:
+        cluster = make_cluster(
+            1, [f"--min-free-space={minimum}MiB", f"--log.segment-size={segment}MiB"], disk)
+        port = add_redis_ports(cluster)[0]
+        cluster.nodes[0].log = tmp_path / "node.log"
+        cluster.start()
+        wire = Wire(port)
+        count = 0
+        while (reply := wire("set", count, os.urandom(20_000))) == b"+OK\r\n":
+            count += 1
+        assert reply.startswith(b"-OOM") and count > 1000
+        for number in range(count):
+            wait_until(lambda number=number: wire("del", number) == b":1\r\n", "it takes a delete")
+        wait_until(lambda: wire("set", "k", "v") == b"+OK\r\n", "it takes writes")
+        cluster.stop()
+
+
 @pytest.fixture(scope="module")
 def unreadable(tmp_path_factory: pytest.TempPathFactory) -> pathlib.Path:
     """A library that makes a part of a file unreadable for the process it is loaded into."""
