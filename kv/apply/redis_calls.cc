@@ -205,7 +205,10 @@ absl::StatusOr<std::vector<std::string>> ReadStore(uint32_t keyspace,
 bool IsTooLargeToCommit(const redis::Call& call, const std::vector<redis::Reply>& replies) {
   if (replies.size() < call.commands.size()) return true;
   for (size_t i = 0; i < replies.size(); ++i) {
-    if (redis::DiscardsTransaction(call.commands[i], replies[i])) return call.Writes();
+    if (!redis::IsSizeError(replies[i])) continue;
+    if (call.requires_all_replies) return true;
+    // The sender did not know of version 4. Entries of older commands must replay as before.
+    if (redis::FindCommand(call.commands[i][0])->Has(redis::kSinceVersion4)) return call.Writes();
   }
   return false;
 }

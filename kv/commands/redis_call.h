@@ -34,6 +34,8 @@ struct Call {
   // A transaction takes effect whole or not at all. Another call may stop behind any command, once
   // its replies are large.
   bool is_transaction = false;
+  // Any reply that exceeds a size limit discards the transaction. Set by RequireAllReplies.
+  bool requires_all_replies = false;
   bool resp3 = false;
   // For a read, the wall clock of the node that took it. It refines what TTL shows. In a TxnBody,
   // the time at which a script has made the commands; 0: they go by the leader's wall clock.
@@ -46,12 +48,17 @@ struct Call {
   static constexpr uint32_t kNewestVersion = 4;
   uint32_t VersionNeeded() const;
   static void Fields(auto& self, auto& codec) {
-    codec(self.is_transaction, self.resp3, self.unix_ms, self.watched, self.commands);
+    codec.Flags(self.is_transaction, self.requires_all_replies);
+    codec(self.resp3, self.unix_ms, self.watched, self.commands);
   }
   void ListKeys(KeyVisitor use) const;
   bool Grows() const;
   bool Writes() const;
   void Validate(Validator& check) const;
+
+  // Sets the flag if the transaction writes and all nodes can decode the flag. VersionNeeded
+  // ignores it, so that a leader that learns of the upgrade late does not refuse the transaction.
+  void RequireAllReplies(uint32_t cluster_version);
 
   // These apply in a TxnBody, where each command may have another slot.
   bool GrowsInTxn() const;

@@ -4,6 +4,7 @@
 #include <numeric>
 #include <optional>
 #include <span>
+#include <utility>
 #include <variant>
 
 namespace flotilla::kv {
@@ -13,6 +14,14 @@ namespace {
 sharding::SlotRange SlotsOfUse(const KeyUse& use) {
   const std::optional<sharding::Slot> slot = use.Slot();
   return slot.has_value() ? sharding::SlotRange{*slot, *slot} : sharding::SlotRange();
+}
+
+redis::Call WithCommands(const redis::Call& call, std::vector<redis::Words> commands) {
+  return {.commands = std::move(commands),
+          .is_transaction = call.is_transaction,
+          .requires_all_replies = call.requires_all_replies,
+          .resp3 = call.resp3,
+          .unix_ms = call.unix_ms};
 }
 
 }  // namespace
@@ -93,7 +102,7 @@ TxnBody TxnBody::PartIn(const sharding::SlotRange& slots) const {
   for (const SimpleOperation& operation : operations) {
     if (slots.Contains(sharding::SlotOf(KeyOf(operation)))) part.operations.push_back(operation);
   }
-  part.call = {.is_transaction = call.is_transaction, .resp3 = call.resp3, .unix_ms = call.unix_ms};
+  part.call = WithCommands(call, {});
   for (const redis::Words& words : call.commands) {
     if (slots.Contains(sharding::SlotOf(redis::RoutingKeyOf(words))))
       part.call.commands.push_back(words);
@@ -120,11 +129,7 @@ TxnBody TxnBody::Slice(size_t first, size_t count) const {
     const auto some = all.empty() ? std::span(all) : std::span(all).subspan(first, count);
     return std::vector(some.begin(), some.end());
   };
-  return {.operations = slice_of(operations),
-          .call = {.commands = slice_of(call.commands),
-                   .is_transaction = call.is_transaction,
-                   .resp3 = call.resp3,
-                   .unix_ms = call.unix_ms}};
+  return {.operations = slice_of(operations), .call = WithCommands(call, slice_of(call.commands))};
 }
 
 }  // namespace flotilla::kv

@@ -7,6 +7,7 @@
 #include "base/limit.h"
 #include "kv/redis/arguments.h"
 #include "kv/redis/commands.h"
+#include "kv/redis/size_errors.h"
 
 namespace flotilla::kv::redis {
 
@@ -109,7 +110,7 @@ Reply HashLength(const Request& request, Hash& hash) {
 }
 
 Reply List(const Request& request, Hash& hash) {
-  if (hash.head().bytes > kReplyBytesMax) return Error("ERR the hash exceeds 10 MiB; use HSCAN");
+  if (hash.head().bytes > kReplyBytesMax) return kHashTooLarge;
   const bool names = request.name() != "hvals";
   const bool values = request.name() != "hkeys";
   Listing listing;

@@ -4,7 +4,6 @@
 
 #include <string_view>
 
-#include "kv/redis/commands.h"
 #include "kv/redis/reply.h"
 
 namespace flotilla::kv::redis {
@@ -12,14 +11,13 @@ namespace flotilla::kv::redis {
 inline constexpr const char* kTooManyElements =
     "-ERR the command would process more than 32 MiB of elements\r\n";
 inline constexpr const char* kCopyTooLarge = "-ERR COPY takes a collection of at most 32 MiB\r\n";
+inline constexpr const char* kHashTooLarge = "-ERR the hash exceeds 10 MiB; use HSCAN\r\n";
 
 // A transaction goes on after most errors. After one of these, LRANGE and LTRIM, or COPY and DEL,
-// would lose the elements. Older commands are exempt, because their log entries must replay as
-// before.
-inline bool DiscardsTransaction(const Words& words, std::string_view reply) {
-  return (reply == kReplyTooLarge || reply == kPopTooLarge || reply == kCopyTooLarge ||
-          reply == kTooManyElements) &&
-         FindCommand(words[0])->Has(kSinceVersion4);
+// would lose the elements.
+inline bool IsSizeError(std::string_view reply) {
+  return reply == kReplyTooLarge || reply == kPopTooLarge || reply == kCopyTooLarge ||
+         reply == kHashTooLarge || reply == kTooManyElements;
 }
 
 }  // namespace flotilla::kv::redis

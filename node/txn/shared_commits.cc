@@ -58,7 +58,8 @@ std::string SharedCommits::QueueNameOf(const Call& call) const {
   std::ranges::sort(keys);
   keys.erase(std::ranges::unique(keys).begin(), keys.end());
   std::string name;
-  FieldWriter{name}.Flags(body.operations.empty(), body.call.is_transaction, body.call.resp3);
+  FieldWriter{name}.Flags(body.operations.empty(), body.call.is_transaction,
+                          body.call.requires_all_replies, body.call.resp3);
   PutString(name, request.context.principal);
   PutVarint(name, kv::KeyspaceOf(View(request.command)));
   for (const std::string_view key : keys) PutString(name, key);

@@ -241,6 +241,10 @@ absl::StatusOr<NodeRequest> RequestCodec::ToRequest(v1::PipelineOperation& opera
       !header.session_token().empty() && answer->kind != kKindOf<kv::OpenSession>;
   answer->maybe_tried = in_session && !header.first_try();
   if (const auto* refusal = std::get_if<absl::Status>(&decoded.body)) return *refusal;
+  if (auto* const command = std::get_if<kv::Command>(&decoded.body)) {
+    if (auto* const call = std::get_if<kv::redis::Call>(&command->operation))
+      call->RequireAllReplies(shared.call.cluster_version);
+  }
   FLOTILLA_ASSIGN_OR_RETURN(Trace trace,
                             TraceOf(own.request_id(), own.traceparent(), shared.trace));
   node::RequestContext context =

@@ -57,7 +57,8 @@ struct CallInfo {
   // These apply if the message's header leaves them empty.
   std::string request_id;
   std::string traceparent;
-  SessionSeal* seal = nullptr;  // null: tokens are taken as they are
+  SessionSeal* seal = nullptr;   // null: tokens are taken as they are
+  uint32_t cluster_version = 1;  // only the operation redis_write depends on it
 };
 
 // Thread-safe.

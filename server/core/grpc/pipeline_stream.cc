@@ -102,6 +102,7 @@ grpc::Status PipelineStream::Accept() {
   call.now = gateway_.clock().Now();
   call.principal = auth()->user();
   call.seal = auth();
+  call.cluster_version = gateway_.node().cluster_version();
   accepted_ = codec_.Decode(*request, call);
   submitted_ = 0;
   pending_ += accepted_.size();

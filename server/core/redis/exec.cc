@@ -16,7 +16,8 @@ namespace flotilla::server::redis {
 
 namespace {
 
-// The shard's words for a lost reply advise a retry, which would repeat a write.
+// Below cluster version 4 a transaction commits even if a reply does not fit. The shard's error
+// advises a retry, which would repeat a write.
 constexpr const char* kWriteReplyTooLarge =
     "-UNKNOWN the write has run, but the replies exceed 10 MiB\r\n";
 
@@ -80,6 +81,7 @@ class Execution : public std::enable_shared_from_this<Execution> {
       for (Part& part : one.parts) call.commands.push_back(std::move(part.words));
     }
     if (call.FirstKey() == nullptr) return Conclude({});
+    call.RequireAllReplies(client_.service.gateway.node().cluster_version());
     spans_slots_ = !StaysIn(call, sharding::SlotOf(*call.FirstKey()));
     kv::Command command;
     if (spans_slots_) {

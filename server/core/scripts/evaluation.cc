@@ -131,15 +131,19 @@ class Evaluation::Run final : private kv::redis::CopySource {
       if (!copies_.IsUnchanged(key, version)) return {};
     }
     JobResult result{.has_run = true};
+    has_written_ = false;
+    std::optional<node::Error> lost_reply;
     for (const Step& step : job.steps) {
+      had_size_error_ = false;
       lua::Outcome outcome = RunStep(step, job.seed + result.replies.size());
       instructions_ += outcome.instructions;
       reply_bytes_ += outcome.reply.size();
       if (std::optional<node::Error> failure = Failure()) return {*std::move(failure)};
-      const bool is_queued_command = job.steps.size() > 1 && step.kind == Step::Kind::kCommand;
-      outcome.is_aborted |=
-          is_queued_command && kv::redis::DiscardsTransaction(step.words, outcome.reply);
       if (outcome.is_aborted) return {Discarded(MessageOf(outcome.reply))};
+      // A script may catch the error and read in parts instead.
+      if (had_size_error_ && kv::redis::IsError(outcome.reply))
+        lost_reply = Discarded(MessageOf(outcome.reply));
+      if (lost_reply.has_value() && has_written_) return {*std::move(lost_reply)};
       if (job.steps.size() > 1 && instructions_ > lua::ScriptLimits().instructions) {
         return {
             Discarded("the scripts of the transaction exceed the limit on instructions together")};
@@ -197,7 +201,13 @@ class Evaluation::Run final : private kv::redis::CopySource {
 
   Reply RunCommand(const kv::redis::Command& command, Words words, bool resp3) {
     field_guesser_.OnCommand(words);
-    return effects_.Run(command, std::move(words), resp3);
+    Reply reply = effects_.Run(command, std::move(words), resp3);
+    if (kv::redis::IsError(reply)) {
+      had_size_error_ |= kv::redis::IsSizeError(reply);
+    } else {
+      has_written_ |= command.Has(kv::redis::kWrites);
+    }
+    return reply;
   }
 
   // The gateway checks the user's right to read them, and at the commit the right to write.
@@ -341,6 +351,8 @@ class Evaluation::Run final : private kv::redis::CopySource {
   std::set<std::string> further_keys_;  // than those of the input
   std::vector<Words> messages_;         // of the running script
   node::Error error_;                   // of the last question
+  bool has_written_ = false;            // the running job
+  bool had_size_error_ = false;         // the running step
   uint64_t instructions_ = 0;
   size_t reply_bytes_ = 0;
   size_t message_bytes_ = 0;

@@ -7,7 +7,9 @@ import concurrent.futures
 
 import pytest
 
+from chaos.clusters.grpc_cluster import GrpcCluster
 from chaos.clusters.processes import wait_until
+from chaos.clusters.python_api import api
 from resp import Wire, encode, integers
 
 ABORTED = b"*-1\r\n"
@@ -81,6 +83,57 @@ def test_too_much_data_across_slots_gets_advice_after_the_released_text(wires: l
     reply = wires[0].transaction(*(["setrange", key, 900_000, "v"] for key in "abcdef"))
     assert reply.startswith(b"-EXECABORT Transaction discarded because it handles too much data. ")
     assert b"hash tag" in reply
+
+
+STRINGS = [f"{{a}}{i}" for i in range(11)]
+
+
+def fill_beyond_the_reply_limit(wire: Wire) -> list[str]:
+    for key in STRINGS:
+        wire("set", key, "v" * 1_000_000)
+        wire("hset", "a", key, "v" * 1_000_000)
+        wire("rpush", "{a}list", "v" * 1_000_000)
+    wire("set", "b", "v")
+    return [*STRINGS, "a", "{a}list", "b"]
+
+
+@pytest.mark.parametrize("commands", [
+    [["hgetall", "a"], ["del", "a"]],
+    [["hgetall", "a"], ["del", "b"]],
+    [["lrange", "{a}list", 0, -1], ["del", "b"]],
+    [["hgetall", "a"], ["eval", "return redis.call('del', KEYS[1])", 1, "a"]],
+    [["eval", "return redis.call('hgetall', 'a')", 0], ["del", "a"]],
+    [["eval", "return {redis.call('getdel', 'b'), redis.call('hgetall', 'a')}", 0]],
+    [["mget", *STRINGS], ["del", *STRINGS]],
+    [["getdel", key] for key in STRINGS]])
+def test_a_transaction_whose_replies_do_not_fit_writes_nothing(
+        wires: list[Wire], commands: list[list[object]]) -> None:
+    keys = fill_beyond_the_reply_limit(wires[0])
+    assert wires[1].transaction(*commands)[:10].startswith((b"-EXECABORT", b"-ERR"))
+    assert wires[2]("exists", *keys) == b":%d\r\n" % len(keys)
+
+
+def test_a_read_only_transaction_reports_the_reply_that_does_not_fit(wires: list[Wire]) -> None:
+    fill_beyond_the_reply_limit(wires[0])
+    for read in ["hlen", "a"], ["eval", "return 11", 0]:
+        assert wires[1].transaction(read, ["hgetall", "a"]).startswith(b"*2\r\n:11\r\n-ERR")
+
+
+def test_a_script_that_handles_a_size_error_may_write(wires: list[Wire]) -> None:
+    fill_beyond_the_reply_limit(wires[0])
+    script = "if redis.pcall('hgetall', 'a').err then return redis.call('del', 'b') end"
+    assert wires[1]("eval", script, 0) == b":1\r\n"
+
+
+def test_a_grpc_call_whose_replies_do_not_fit_writes_nothing(
+        wires: list[Wire], redis_cluster: GrpcCluster) -> None:
+    fill_beyond_the_reply_limit(wires[0])
+    call = {"commands": [{"words": [name, b"a"]} for name in (b"hgetall", b"del")]}
+    request = api.kv.PipelineRequest(operations=[{"id": 1, "redis_write": call}])
+    result, = (result for response in redis_cluster.nodes[0].kv.Pipeline(iter([request]), 10)
+               for result in response.results)
+    assert result.HasField("error")
+    assert wires[1]("hlen", "a") == b":11\r\n"
 
 
 def test_a_transaction_beyond_the_size_limit_writes_nothing(wires: list[Wire]) -> None:

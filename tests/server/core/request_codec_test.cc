@@ -114,6 +114,12 @@ TEST(RequestCodec, ARedisCallIsAtomicAndBoundedLikeABatch) {
   v1::PipelineOperation operation = call_of(256, "DEL");
   const auto call = std::get<kv::redis::Call>(CommandOf(Decode(operation)).operation);
   EXPECT_TRUE(call.is_transaction);
+  for (const uint32_t version : {3, 4}) {
+    operation = call_of(1, "DEL");
+    const kv::Command command =
+        CommandOf(RequestCodec({}).Decode(operation, {.now = kNow, .cluster_version = version}));
+    EXPECT_EQ(std::get<kv::redis::Call>(command.operation).requires_all_replies, version == 4);
+  }
   EXPECT_EQ(call.commands.back(), (kv::redis::Words{"del", "k"}));
   operation = call_of(257, "DEL");
   EXPECT_THAT(RefusalOf(Decode(operation)), HasSubstr("the limit is 256"));
