@@ -184,7 +184,8 @@ def test_a_collection_that_is_larger_than_the_free_space_can_be_removed(
 def test_deletes_work_if_a_log_segment_is_larger_than_the_minimum_free_space(
         make_cluster: Callable[..., GrpcCluster], tmp_path: pathlib.Path, minimum: int,
         segment: int) -> None:
-    with small_disk(tmp_path / "disk", 250) as disk:
+    # Even on a full disk, the log may keep two segments.
+    with small_disk(tmp_path / "disk", 4 * segment) as disk:
         cluster = make_cluster(
             1, [f"--min-free-space={minimum}MiB", f"--log.segment-size={segment}MiB"], disk)
         port = add_redis_ports(cluster)[0]
