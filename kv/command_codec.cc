@@ -178,6 +178,10 @@ std::optional<std::string> WithUser(std::string_view bytes, std::string_view use
   return out;
 }
 
+void redis::Call::RequireAllReplies(uint32_t cluster_version) {
+  requires_all_replies = cluster_version >= kVersionWithRequiredReplies && Writes();
+}
+
 uint32_t VersionNeededBy(std::string_view command, uint32_t at_least) {
   constexpr uint32_t kVersionWithSystemRows = 2;
   constexpr uint32_t kVersionWithFarTtls = 3;

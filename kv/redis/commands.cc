@@ -7,7 +7,6 @@
 #include "absl/container/flat_hash_map.h"
 #include "base/check.h"
 #include "base/limit.h"
-#include "kv/cluster_version.h"
 #include "kv/redis/arguments.h"
 #include "sharding/slot.h"
 
@@ -75,10 +74,6 @@ void Call::ListKeys(KeyVisitor use) const {
 bool Call::Grows() const { return AnyHas(*this, kGrows); }
 
 bool Call::Writes() const { return AnyHas(*this, kWrites); }
-
-void Call::RequireAllReplies(uint32_t cluster_version) {
-  requires_all_replies = cluster_version >= kVersionWithRequiredReplies && Writes();
-}
 
 void Call::Validate(Validator& check) const {
   check.Require(FirstKey() != nullptr, "a call without keys");
