@@ -17,7 +17,8 @@ namespace {
 template <typename... Operations>
 bool IsOneOf(std::string_view command) {
   const uint8_t tag = kv::TagNumberOf(command);
-  return ((tag == Operations::kTags[0].number) || ...);
+  const auto matches = [tag](const auto& one) { return one.number == tag; };
+  return (std::ranges::any_of(Operations::kTags, matches) || ...);
 }
 
 // Malformed entries and commands count as empty here. Applying them reports the damage.

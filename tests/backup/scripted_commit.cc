@@ -26,8 +26,8 @@ void ScriptedCommit::StepUntilDone() {
 }
 
 void ScriptedCommit::Begin() {
-  kv::CommandResult result =
-      cluster_.Do(cluster_.OwnerOf(body_.Home()), kv::BeginTxn{body_}, identity_);
+  kv::CommandResult result = cluster_.Do(cluster_.OwnerOf(body_.Home()), kv::BeginTxn{body_},
+                                         body_.shares ? kv::WriteIdentity() : identity_);
   FLOTILLA_CHECK(result.code == kv::ResultCode::kPrepared);
   record_.id = result.votes.front().id;
   forget_.ids = {record_.id};
@@ -47,9 +47,12 @@ void ScriptedCommit::Prepare() {
 
 void ScriptedCommit::Decide() {
   const auto [answer, prepares] = std::move(tally_).Decide();
-  const kv::CommandResult result =
-      cluster_.Do(cluster_.OwnerOf(body_.Home()),
-                  kv::DecideTxn{record_.id, kv::EncodeResult(answer), prepares});
+  kv::DecideTxn decide{record_.id, kv::EncodeResult(answer), prepares};
+  if (body_.shares) {
+    decide.shared_answers = {
+        {kv::EncodeSessionToken(identity_.session.value()), identity_.sequence, 0, decide.answer}};
+  }
+  const kv::CommandResult result = cluster_.Do(cluster_.OwnerOf(body_.Home()), decide);
   FLOTILLA_CHECK_EQ(result.votes.size(), 1U);
   record_.decision = result.votes.front().position;
   record_.prepares = prepares;

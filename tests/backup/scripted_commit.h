@@ -13,7 +13,8 @@ namespace flotilla::backup {
 
 class ScriptedCommit {
  public:
-  // The body has no ranges, and its keys lie in several shards.
+  // The body has no ranges, and its keys lie in several shards. If it has a share, the session
+  // is named by the decision, as in a shared commit.
   ScriptedCommit(FakeCluster& cluster, kv::TxnBody body, kv::WriteIdentity identity = {});
 
   // Does nothing once it is done. Shards may split between two steps.

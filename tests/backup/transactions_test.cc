@@ -125,6 +125,19 @@ TEST_P(SkewedCommit, IsWholeAtEveryCut) {
   }
 }
 
+TEST_F(BackupOfTxns, TheDecisionOfASharedCommitBringsAlongItsOtherParts) {
+  const std::string token = cluster_.Do(ShardId(1), kv::OpenSession{}).session_token;
+  Create();
+  cluster_.skews = {{ShardId(2), kSkew}};
+  kv::TxnBody body = AppendToAll("a");
+  body.shares.emplace(1, body.size());
+  ScriptedCommit(cluster_, body, {kv::DecodeSessionToken(token).value(), 1, 1}).StepUntilDecided();
+  const WallTime time = cluster_.WallNow();
+  cluster_.Pause(2 * kSkew);
+  Create();
+  EXPECT_EQ(ValueAt(time), "a");
+}
+
 TEST_F(BackupOfTxns, ARetryInTheRestoredClusterTakesEffectOnce) {
   const std::string token = cluster_.Do(ShardId(1), kv::OpenSession{}).session_token;
   const kv::WriteIdentity identity{kv::DecodeSessionToken(token).value(), 1, 1};
