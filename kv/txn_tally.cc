@@ -9,6 +9,12 @@
 
 namespace flotilla::kv {
 
+uint64_t BytesReturnedBy(const CommandResult& result, const TxnBody& body) {
+  uint64_t bytes = body.call.commands.empty() ? 0 : result.value.value().size();
+  for (const Row& row : result.rows) bytes += row.key.size() + row.value.size();
+  return bytes;
+}
+
 TxnTally::TxnTally(const TxnBody& body, const Limits& limits)
     : body_(body),
       max_bytes_(limits.max_command_bytes),
@@ -53,9 +59,7 @@ void TxnTally::Add(CommandResult result) {
   }
   FLOTILLA_CHECK_EQ(result.nested.size(), positions.size());
   for (size_t i = 0; i < positions.size(); ++i) {
-    for (const Row& row : result.nested[i].rows)
-      returned_bytes_ += row.key.size() + row.value.size();
-    if (!body_.call.commands.empty()) returned_bytes_ += result.nested[i].value.value().size();
+    returned_bytes_ += BytesReturnedBy(result.nested[i], body_);
     // Rows beyond the limit would only cost memory.
     if (returned_bytes_ <= max_bytes_) results_[positions[i]] = std::move(result.nested[i]);
   }

@@ -13,6 +13,9 @@
 
 namespace flotilla::kv {
 
+// How much the result of one operation of `body` counts against the size limit of the answer.
+uint64_t BytesReturnedBy(const CommandResult& result, const TxnBody& body);
+
 class TxnTally {
  public:
   // The body outlives the tally.

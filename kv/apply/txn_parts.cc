@@ -23,6 +23,7 @@
 #include "kv/rows/lock_checks.h"
 #include "kv/rows/reaper.h"
 #include "kv/rows/rows.h"
+#include "kv/txn_tally.h"
 #include "kv/typed_results.h"
 
 namespace flotilla::kv {
@@ -236,14 +237,19 @@ class PartRunner {
   // coordinator runs them all separately.
   absl::StatusOr<CommandResult> RunShares(const NestedScope& trial) {
     CommandResult all{.conditions_held = true};
+    // The vote must fit into a message to the coordinator.
+    uint64_t returned_bytes = 0;
     for (const uint32_t count : *body_.shares) {
       const TxnBody own = body_.Slice(all.nested.size(), count);
       PartRunner share(own, slots_, trial.scope());
       NestedScope nested(trial.scope());
       FLOTILLA_ASSIGN_OR_RETURN(CommandResult result, share.RunOperations(nested));
       intent_bytes_ += share.intent_bytes_;
-      if (result.code != ResultCode::kOk || intent_bytes_ > scope_.limits.max_command_bytes ||
-          !IsWithinLimits()) {
+      if (result.code == ResultCode::kOk) {
+        for (const CommandResult& one : result.nested) returned_bytes += BytesReturnedBy(one, own);
+      }
+      if (result.code != ResultCode::kOk || !IsWithinLimits() ||
+          std::max<uint64_t>(intent_bytes_, returned_bytes) > scope_.limits.max_command_bytes) {
         return refusal_.emplace(CommandResult{.code = ResultCode::kTooLarge});
       }
       FLOTILLA_CHECK_EQ(result.nested.size(), count);

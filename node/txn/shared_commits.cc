@@ -1,6 +1,7 @@
 #include "node/txn/shared_commits.h"
 
 #include <algorithm>
+#include <chrono>
 #include <iterator>
 #include <utility>
 
@@ -17,6 +18,8 @@ FLOTILLA_LIMIT(size_t, kMaxCallersPerCommit, 256, 2);
 FLOTILLA_LIMIT(size_t, kMaxSharedBytes, 256 << 10, 4 << 10);
 // After this long, calls move on to the queue for locks, which keeps their deadlines.
 FLOTILLA_LIMIT(Duration, kLongestWaitToShare, 250ms, 20ms);
+// A commit fails at the earliest of its callers' deadlines, so all must be this close to the first.
+constexpr Duration kMaxDeadlineGap = std::chrono::milliseconds(250);
 
 }  // namespace
 
@@ -43,18 +46,15 @@ std::string SharedCommits::QueueNameOf(const Call& call) const {
   const bool is_plain = body.conditions.empty() && body.ranges.empty() &&
                         body.reserved_keys.empty() && !body.reservation && !body.shares &&
                         body.call.unix_ms == 0;
-  // The earliest deadline counts for all.
   const bool has_time = request.context.deadline > call.arrived + 2 * kLongestWaitToShare;
   if (!is_plain || !has_time || View(request.command).size() > kMaxSharedBytes / 4 ||
       context_.cluster_version < kv::kVersionWithSharedCommits)
     return {};
+  // The transaction then lies within this shard, or has its home in another and will be refused.
+  if (context_.applied.descriptor.slot_range.Contains(body.Slots().back().last)) return {};
 
   std::vector<std::string_view> keys;
   body.ListKeys([&keys](const kv::KeyUse& use) { keys.emplace_back(use.key); });
-  const auto is_own = [this](std::string_view key) {
-    return context_.applied.descriptor.slot_range.Contains(sharding::SlotOf(key));
-  };
-  if (std::ranges::all_of(keys, is_own)) return {};
   std::ranges::sort(keys);
   keys.erase(std::ranges::unique(keys).begin(), keys.end());
   std::string name;
@@ -116,13 +116,20 @@ std::vector<SharedCommits::Call> SharedCommits::TakeGroup(std::list<Call>& waiti
   std::vector<Call> calls;
   size_t bytes = 0;
   size_t operations = 0;
-  for (; !waiting.empty() && calls.size() < kMaxCallersPerCommit; waiting.pop_front()) {
-    bytes += View(waiting.front().write.request.command).size();
-    operations += waiting.front().body.size();
+  const auto deadline_of = [](const Call& call) { return call.write.request.context.deadline; };
+  for (auto next = waiting.begin(); next != waiting.end() && calls.size() < kMaxCallersPerCommit;) {
+    if (!calls.empty() &&
+        std::chrono::abs(deadline_of(*next) - deadline_of(calls.front())) > kMaxDeadlineGap) {
+      ++next;
+      continue;
+    }
+    bytes += View(next->write.request.command).size();
+    operations += next->body.size();
     const bool fits = bytes <= std::min(kMaxSharedBytes, limits.max_command_bytes) &&
                       operations <= kv::MaxTxnOperations(limits);
     if (!fits && !calls.empty()) break;
-    calls.push_back(std::move(waiting.front()));
+    calls.push_back(std::move(*next));
+    next = waiting.erase(next);
   }
   return calls;
 }

@@ -74,6 +74,16 @@ TEST_F(CrossShardTxn, TheFirstOperationToFailIsReportedAndNoneApplies) {
   EXPECT_TRUE(home_.applied().txns.empty() && other_.applied().txns.empty());
 }
 
+TEST_F(CrossShardTxn, TheVoteOnASharedCommitIsNoLargerThanAnAnswer) {
+  const Limits limits;
+  other_.Do(Put{b_, std::string(limits.max_value_bytes, 'v')});
+  const size_t callers = limits.max_command_bytes / limits.max_value_bytes + 1;
+  TxnBody body;
+  body.operations.assign(callers, ReadKey{b_});
+  body.shares.emplace(callers, 1);
+  EXPECT_EQ(other_.Do(PrepareTxn{{.number = 1}, kUpperHalf, body}).code, ResultCode::kTooLarge);
+}
+
 TEST_F(CrossShardTxn, AShardThatOwnsAllSlotsCommitsAtOnce) {
   const CommandResult answer = home_.Do(BeginTxn{{.operations = {Put{a_}, Put{tests::Lower(1)}}}});
   EXPECT_EQ(answer.code, ResultCode::kOk);

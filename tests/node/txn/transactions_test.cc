@@ -45,9 +45,9 @@ class NodeTransactions : public testing::Test {
   }
 
   MonoTime Now() { return rig_.machine(1).clock().Now(); }
-  void Send(kv::Operation operation, WriteDone done) {
+  void Send(kv::Operation operation, WriteDone done, Duration timeout = std::chrono::seconds(5)) {
     rig_.node(1)->Write(
-        {.context = {.deadline = Now() + std::chrono::seconds(5)},
+        {.context = {.deadline = Now() + timeout},
          .command = MakeBytes(kv::EncodeCommand({.operation = std::move(operation)}))},
         std::move(done));
   }
@@ -189,6 +189,43 @@ TEST_F(NodeTransactions, CallersOfTheSameKeysShareCommitsAndKeepTheirAnswersAndE
     EXPECT_EQ(changes[i].row.value, std::to_string(i + 1));
     EXPECT_EQ(changes[i].row.version, answers.at(i + 1).at(1).version);
   }
+}
+
+TEST_F(NodeTransactions, CallersThatNameAnotherShardThanTheHomeAreRefused) {
+  const kv::Command command{.operation = IncrementAll({KeyIn(0), KeyIn(2)})};
+  for (const ShardId shard : {ShardId(2), ShardId(3), ShardId(4)}) {
+    const uint64_t leader = rig_.LeaderOf(shard);
+    for (int i = 0; i < 8; ++i) {
+      ++running_;
+      rig_.node(leader)->Write(
+          {.context = {.deadline = rig_.machine(leader).clock().Now() + std::chrono::seconds(5)},
+           .target = {.shard = shard},
+           .command = MakeBytes(kv::EncodeCommand(command))},
+          [this](const WriteReply& reply) {
+            EXPECT_EQ(reply.error.reason, Reason::kWrongShard);
+            --running_;
+          });
+    }
+  }
+  Stop();
+}
+
+TEST_F(NodeTransactions, AShortTimeoutDoesNotFailTheOtherCallersOfTheSameKeys) {
+  auto& sequences = rig_.sequences(rig_.LeaderOf(ShardId(1)));
+  const kv::Operation operation = IncrementAll({KeyIn(0), KeyIn(1)});
+  const auto expect_commit = [this](const WriteReply& reply) {
+    EXPECT_EQ(reply.error.message, "");
+    --running_;
+  };
+  // The first call commits alone. The disk then stalls under the commit of the others.
+  Send(operation, [&](const WriteReply&) { sequences.Hold(SequenceSource::Use::kApply); });
+  Send(
+      operation, [](const WriteReply&) {}, std::chrono::milliseconds(800));
+  for (; running_ < 3; ++running_) Send(operation, expect_commit, std::chrono::seconds(30));
+  Pass(std::chrono::seconds(1));
+  EXPECT_EQ(running_, 3);
+  sequences.Release(SequenceSource::Use::kApply);
+  Stop();
 }
 
 TEST_F(NodeTransactions, AMergedPageLeavesOutAShardWhoseFirstKeyIsLocked) {
