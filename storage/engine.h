@@ -38,6 +38,9 @@ class RowIterator {
   virtual ~RowIterator() = default;
   virtual void Seek(std::string_view key) = 0;         // first row at or after key
   virtual void SeekForPrev(std::string_view key) = 0;  // last row at or before key
+  // Like Seek, for a caller that then moves only forward and needs no row from `to` on. The
+  // iterator may end there, instead of stepping over any number of deleted rows to the next one.
+  virtual void SeekWithin(std::string_view from, std::string_view /*to*/) { Seek(from); }
   virtual void Next() = 0;
   virtual void Prev() = 0;
   virtual bool Valid() const = 0;

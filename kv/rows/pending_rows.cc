@@ -46,7 +46,7 @@ absl::Status PendingRows::Walk(storage::RowIterator& engine, const std::string& 
   changes.erase(std::ranges::unique(changes, {}, &WriteBatch::Operation::key).begin(),
                 changes.end());
 
-  engine.Seek(from);
+  engine.SeekWithin(from, to);
   auto change = changes.begin();
   while (true) {
     // Without this check the changes would be visited as if the unreadable rows did not exist.

@@ -77,12 +77,12 @@ bool SampleSeek(void* version, const void* stats) {
 
 leveldb::Iterator* BoundedMerge(const void* comparator, leveldb::Iterator** children, int count) {
   return MeteredIterator::Wrap(RealMerge(comparator, children, count),
-                               std::exchange(MeteredIterator::next_run, nullptr));
+                               std::exchange(MeteredIterator::next_walk, nullptr));
 }
 
 leveldb::Iterator* BoundedWalk(leveldb::Iterator* index, void* open_block, void* argument,
                                const void* options) {
-  return RealWalk(MeteredIterator::Wrap(index, /*run=*/nullptr), open_block, argument, options);
+  return RealWalk(MeteredIterator::Wrap(index, /*walk=*/nullptr), open_block, argument, options);
 }
 
 uint64_t BytesChecksummedForLevelDB() { return checksummed_bytes; }

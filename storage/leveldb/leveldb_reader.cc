@@ -24,13 +24,16 @@ class LevelDBRowIterator : public RowIterator {
   LevelDBRowIterator(std::shared_ptr<LevelDBDatabase> database, const leveldb::ReadOptions& reading)
       : database_(std::move(database)), it_(Open(reading)) {}
 
-  void Seek(std::string_view key) override {
+  void Seek(std::string_view key) override { SeekWithin(key, {}); }
+  void SeekWithin(std::string_view from, std::string_view to) override {
+    walk_.upper_bound = to;
     // The first key after the engine's own row.
     static constexpr std::string_view kFirstKey("\0", 1);
-    it_->Seek(ToSlice(key == kAppliedKey ? kFirstKey : key));
+    it_->Seek(ToSlice(from == kAppliedKey ? kFirstKey : from));
     Arrived();
   }
   void SeekForPrev(std::string_view key) override {
+    walk_.upper_bound.clear();
     it_->Seek(ToSlice(key));
     if (!it_->Valid()) {
       if (it_->status().ok()) it_->SeekToLast();
@@ -61,7 +64,7 @@ class LevelDBRowIterator : public RowIterator {
       return table->NewIterator(SequenceOf(reading.snapshot));
     };
     const Memtable::Scope scope(as_of);
-    MeteredIterator::next_run = &run_;
+    MeteredIterator::next_walk = &walk_;
     leveldb::Iterator* const rows = database_->db->NewIterator(reading);
     if (!is_of_view) database_->Release(reading.snapshot);
     return rows;
@@ -69,13 +72,13 @@ class LevelDBRowIterator : public RowIterator {
 
   // LevelDB walks on past a damaged block and tells only in status(): stop there.
   void Arrived() {
-    run_.End();
+    walk_.run.End();
     valid_ = it_->Valid() && ToView(it_->key()) != kAppliedKey && it_->status().ok();
     SettleAfterRead(*database_);
   }
 
   const std::shared_ptr<LevelDBDatabase> database_;
-  SkippedRows::Run run_{database_->skipped};
+  MeteredIterator::Walk walk_{SkippedRows::Run(database_->skipped)};
   const std::unique_ptr<leveldb::Iterator> it_;
   bool valid_ = false;
 };

@@ -1,9 +1,11 @@
 // Wraps one of LevelDB's internal iterators, which also stop at deleted and replaced rows. It obeys
-// MemoryOnly, and counts the steps.
+// MemoryOnly, counts the steps, and ends at an upper bound, which LevelDB lacks.
 #ifndef FLOTILLA_STORAGE_LEVELDB_METERED_ITERATOR_H_
 #define FLOTILLA_STORAGE_LEVELDB_METERED_ITERATOR_H_
 
 #include <memory>
+#include <string>
+#include <string_view>
 
 #include "leveldb/iterator.h"
 #include "storage/leveldb/leveldb_layouts.h"
@@ -14,12 +16,17 @@ namespace flotilla::storage {
 
 class MeteredIterator final : public leveldb::Iterator {
  public:
-  // The merging iterator that LevelDB makes next on this thread counts its steps here.
-  static inline thread_local SkippedRows::Run* next_run = nullptr;
+  // The state that the iterator shares with the RowIterator above it.
+  struct Walk {
+    SkippedRows::Run run;
+    std::string upper_bound{};  // exclusive; empty if there is none
+  };
+  // For the merging iterator that LevelDB makes next on this thread.
+  static inline thread_local Walk* next_walk = nullptr;
 
-  // Takes `rows`, and returns the iterator to use in its place. `run` may be null.
-  static leveldb::Iterator* Wrap(leveldb::Iterator* rows, SkippedRows::Run* run) {
-    return run != nullptr || MemoryOnly::active() ? new MeteredIterator(rows, run) : rows;
+  // Takes `rows`, and returns the iterator to use in its place. `walk` may be null.
+  static leveldb::Iterator* Wrap(leveldb::Iterator* rows, Walk* walk) {
+    return walk != nullptr || MemoryOnly::active() ? new MeteredIterator(rows, walk) : rows;
   }
 
   bool Valid() const override { return !IsRefused() && is_valid_; }
@@ -36,7 +43,7 @@ class MeteredIterator final : public leveldb::Iterator {
   void Prev() override { Move(&Iterator::Prev); }
 
  private:
-  MeteredIterator(leveldb::Iterator* rows, SkippedRows::Run* run) : rows_(rows), run_(run) {}
+  MeteredIterator(leveldb::Iterator* rows, Walk* walk) : rows_(rows), walk_(walk) {}
 
   bool IsRefused() const { return bytes_left_ != nullptr && *bytes_left_ == 0; }
 
@@ -50,13 +57,21 @@ class MeteredIterator final : public leveldb::Iterator {
       const size_t bytes = is_valid_ ? value().size() : 0;
       MemoryOnly::TakeSteps(1, bytes > 512 ? bytes : 0);
     }
-    if (run_ != nullptr && is_valid_ && run_->Step() && key().size() > kKeyTrailerBytes) {
-      run_->Note({key().data(), key().size() - kKeyTrailerBytes}, value().size());
+    if (walk_ == nullptr || !is_valid_) return;
+    if (!walk_->upper_bound.empty() && UserKey() >= walk_->upper_bound) {
+      is_valid_ = false;
+    } else if (walk_->run.Step() && !UserKey().empty()) {
+      walk_->run.Note(UserKey(), value().size());
     }
   }
 
+  std::string_view UserKey() const {
+    const leveldb::Slice whole = key();
+    return {whole.data(), whole.size() > kKeyTrailerBytes ? whole.size() - kKeyTrailerBytes : 0};
+  }
+
   const std::unique_ptr<leveldb::Iterator> rows_;
-  SkippedRows::Run* const run_;
+  Walk* const walk_;
   const size_t* const bytes_left_ = MemoryOnly::bytes_left();
   bool is_valid_ = false;
 };

@@ -88,6 +88,15 @@ TEST(SkippedRowsTest, ReadsOfAQueueGetItsDeletedRowsCompacted) {
     ASSERT_TRUE(engine->Write(overwrites, LogIndex(2 * round)).ok());
     EXPECT_FALSE(reads_become_slow());
     ASSERT_TRUE(engine->Write(deletions, LogIndex(2 * round + 1)).ok());
+    // A range that ends before the deleted rows does not pay for them.
+    for (int i = 0; i < 40; ++i) {
+      const std::unique_ptr<RowIterator> rows = engine->NewIterator();
+      rows->SeekWithin("a", "b");
+      EXPECT_TRUE(!rows->Valid() && rows->status().ok());
+      rows->Seek("last");
+      EXPECT_TRUE(rows->Valid());
+    }
+    EXPECT_FALSE(engine->SkipsManyRows());
     EXPECT_TRUE(reads_become_slow());
     engine->CompactSkippedRows();
     EXPECT_FALSE(reads_become_slow());
