@@ -24,6 +24,7 @@
 #include "kv/commands/lease_operations.h"
 #include "kv/read.h"
 #include "kv/typed_results.h"
+#include "node/api/authorizer.h"
 #include "node/api/request.h"
 #include "node/requests/pending_request.h"
 #include "sharding/slot.h"
@@ -33,8 +34,9 @@ namespace flotilla::node {
 class LeaseLockQueues {
  public:
   // `propose` queues a write for the log, and answers it later.
-  LeaseLockQueues(const Clock& clock, std::function<void(PendingWrite)> propose)
-      : clock_(clock), propose_(std::move(propose)) {}
+  LeaseLockQueues(const Clock& clock, Authorizer& authorizer,
+                  std::function<void(PendingWrite)> propose)
+      : clock_(clock), authorizer_(authorizer), propose_(std::move(propose)) {}
 
   bool empty() const { return queues_.empty(); }
   // Leaves out the requests that are being proposed, which may find their lock free.
@@ -83,8 +85,11 @@ class LeaseLockQueues {
   // Returns the waiter's request. The next in line is proposed unless the lock is known to be held.
   PendingWrite Remove(Queue& queue, Queue::iterator waiter, bool is_held);
   void WakeFirst(Queue& queue);
+  // A user may lose a permission while waiting.
+  absl::Status Authorize(const Waiter& waiter) const;
 
   const Clock& clock_;
+  Authorizer& authorizer_;
   const std::function<void(PendingWrite)> propose_;
   std::map<std::string, Queue> queues_;  // by key; none is empty
   // The parked waiters, by the end of their wait and their last attempt.

@@ -17,13 +17,20 @@ namespace flotilla::node {
 namespace {
 
 // The test plays the log and the state machine, for one key and leases 1 to 9.
-class LeaseLockQueuesTest : public testing::Test {
+class LeaseLockQueuesTest : public testing::Test, public Authorizer {
  protected:
   static constexpr uint64_t kOrdinaryKey = 10;  // as the holder
+
+  // Each lease has a user, who is named after it.
+  absl::Status Authorize(std::string_view user, Action, const KeyRange&) override {
+    return user == removed_user_ ? absl::PermissionDeniedError("removed") : absl::OkStatus();
+  }
+  bool AllowsAllKeys(std::string_view) override { return false; }
 
   void Ask(uint64_t lease, uint32_t wait_ms = 1000) {
     PendingWrite write{.permit = budget_.Take(1).value_or(RequestBudget::Permit())};
     write.request.context.deadline = MonoTime::max();
+    write.request.context.principal = std::to_string(lease);
     write.done = [this, lease](const WriteReply& reply) {
       const std::string what = reply.error.ok() ? std::string(kv::ToString(reply.result.code))
                                                 : std::string(ToString(reply.error.outcome));
@@ -64,10 +71,11 @@ class LeaseLockQueuesTest : public testing::Test {
   FakeClock clock_;
   RequestBudget budget_{100, 100};
   std::deque<PendingWrite> proposed_;
-  LeaseLockQueues queues_{clock_,
+  LeaseLockQueues queues_{clock_, *this,
                           [this](PendingWrite write) { proposed_.push_back(std::move(write)); }};
   uint64_t holder_ = 0;
   uint64_t ended_ = 0;
+  std::string removed_user_;
   std::vector<std::string> answers_;
   kv::CommandResult last_;
 };
@@ -100,6 +108,20 @@ TEST_F(LeaseLockQueuesTest, AWaiterWhoseLeaseHasEndedPassesItsTurnOn) {
   ended_ = 2;
   Unlock();
   EXPECT_THAT(Answers(), testing::ElementsAre("2 lease not found", "3 ok"));
+}
+
+TEST_F(LeaseLockQueuesTest, ARemovedUserGetsNeitherTheLockNorItsHolder) {
+  const std::string refused(ToString(Outcome::kNotApplied));
+  for (const uint64_t lease : {1, 2, 3, 4}) Ask(lease);
+  Answers();
+  removed_user_ = "2";
+  Unlock();
+  Pass(0);
+  EXPECT_THAT(Answers(), testing::ElementsAre("2 " + refused, "3 ok"));
+  removed_user_ = "4";
+  Pass(1000);
+  EXPECT_THAT(Answers(), testing::ElementsAre("4 " + refused));
+  EXPECT_TRUE(queues_.empty());
 }
 
 TEST_F(LeaseLockQueuesTest, AWaiterThatAsksAgainAtOnceKeepsItsPlace) {
