@@ -1,5 +1,7 @@
 #include "node/state/space_reclaimer.h"
 
+#include <algorithm>
+#include <chrono>
 #include <utility>
 
 #include "base/status_macros.h"
@@ -11,6 +13,8 @@ namespace {
 
 // The pause after a step, as a multiple of the time that the step took.
 constexpr int kPause = 3;
+// A step also lasts as long as the disk hangs or the machine is suspended.
+constexpr Duration kLongestReclaimPause = std::chrono::seconds(10);
 
 bool ExceedsLimit(const storage::SpaceUse& use, const GarbageLimit& limit) {
   const uint64_t live = use.bytes - use.garbage_bytes;
@@ -118,7 +122,7 @@ void SpaceReclaimer::BeginStep() {
         [this, pass, is_first = !pass->before.has_value(), began = clock_.Now()] {
           const Duration took = clock_.Now() - began;
           if (is_first) pass->measuring = took;
-          Pause(hurries_ ? Duration::zero() : kPause * took);
+          Pause(hurries_ ? Duration::zero() : std::min(kPause * took, kLongestReclaimPause));
           if (!pass->end.has_value()) return queue_.push_back(pass);
           pass->done(
               {*pass->end, pass->measuring, pass->after ? pass->after : pass->before, pass->slots});

@@ -145,6 +145,19 @@ TEST_F(SpaceReclaimerTest, AStateThatLacksRoomDelaysNoOther) {
   EXPECT_EQ(ends_, (std::vector{Kind::kPutOff, Kind::kReclaimed}));
 }
 
+TEST_F(SpaceReclaimerTest, ALongStepIsFollowedByABoundedPause) {
+  HeldSequences sequences(machine_.sequences());
+  reclaimer_ = std::make_unique<SpaceReclaimer>(machine_.clock(), sequences, machine_.executor());
+  auto engine = NewEngine("1");
+  sequences.Hold(SequenceSource::Use::kBulk);
+  Add([&] { return engine; });
+  rig_.world().RunFor(std::chrono::minutes(1));
+  EXPECT_TRUE(ends_.empty());
+  sequences.Release(SequenceSource::Use::kBulk);
+  rig_.world().RunFor(std::chrono::seconds(11));
+  EXPECT_EQ(ends_, std::vector{Kind::kReclaimed});
+}
+
 TEST_F(SpaceReclaimerTest, APassThatAchievesNothingSaysSo) {
   auto engine = NewEngine("1");
   engine->keeps_garbage = true;
