@@ -315,7 +315,9 @@ Task RedisConnection::Pause() {
 
 void RedisConnection::Begin(const NodeCommand& command, const Parsed& parsed) {
   const bool is_exec = command.name == "exec";
-  const bool writes = is_exec || (IsScriptStep(command) && !command.name.ends_with("_ro"));
+  const kv::redis::Command* const on_keys = kv::redis::FindCommand(parsed.words[0]);
+  const bool writes = is_exec || (IsScriptStep(command) && !command.name.ends_with("_ro")) ||
+                      (on_keys != nullptr && on_keys->Has(kv::redis::kWrites));
   running_bytes_ = parsed.memory + (is_exec ? TransactionBytes() : 0);
   // An element that has been popped is never replaced by an error.
   const bool blocks = &command == &kBlockingCommand;

@@ -21,6 +21,12 @@ bool IsForLackOfSpace(const node::Error& error) {
          (error.reason == node::Reason::kDiskFull || error.reason == node::Reason::kQuotaExceeded);
 }
 
+// Whether the reply may be the only copy of what the command removes, as that of a pop is.
+bool MayReturnRemovedData(const kv::redis::Command& command) {
+  return command.Has(kv::redis::kWrites) && !command.Has(kv::redis::kGrows) &&
+         !command.Has(kv::redis::kBlind) && !command.Has(kv::redis::kSetsExpiry);
+}
+
 }  // namespace
 
 bool PipelineBatch::HasRoomFor(const Words& words) const {
@@ -31,6 +37,11 @@ bool PipelineBatch::HasRoomFor(const Words& words) const {
 
 bool PipelineBatch::Accepts(const kv::redis::Command& command, const Words& words) const {
   if (!HasRoomFor(words)) return false;
+  // All groups run at once, and a reply that finds the budget used up is replaced by an error.
+  if (groups_.size() > 1 && MayReturnRemovedData(command) &&
+      groups_.size() * kv::redis::kReplyBytesMax > client_.service.gateway.budget().free() / 2) {
+    return false;
+  }
   if (!is_confined_to_slot_ && !command.Has(kv::redis::kEnqueues)) return true;
   const sharding::Slot slot = sharding::SlotOf(command.RoutingKey(words));
   if (is_confined_to_slot_) return slot == groups_[0].slot && !command.SpansSlots(words);

@@ -86,3 +86,14 @@ def test_a_pipeline_that_is_sent_whole_is_served_or_ended_with_an_error(
         pass
     assert reply.startswith(b"-ERR the pipeline is too long")
     assert wire.read() == b""
+
+
+def test_pipelined_pops_on_many_slots_all_get_their_elements(make_cluster: MakeCluster) -> None:
+    cluster = make_cluster(1, ["--request.max-answer-size=64MiB"])
+    port, = add_redis_ports(cluster)
+    cluster.start()
+    wire, lists = Wire(port), [f"q{i}" for i in range(16)]
+    for key in lists * 2:
+        assert wire("rpush", key, *[b"v" * 100_000] * 30).startswith(b":")
+    replies = wire.pipeline([["lpop", key, 60] for key in lists])
+    assert {reply[:5] for reply in replies} == {b"*60\r\n"}
