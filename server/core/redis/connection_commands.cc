@@ -72,11 +72,13 @@ void Hello(Client& client, const Words& words, ReplyTo done) {
 }
 
 Reply Select(Client& client, const Words& words) {
+  client.database = kNoDatabase;
   const std::optional<int64_t> database = ParseDecimal(words[1]);
   if (!database.has_value()) return kNotAnInteger;
-  const bool exists = *database >= 0 && *database < kv::kDatabaseCount;
-  client.database = exists ? static_cast<uint32_t>(*database) : kNoDatabase;
-  return exists ? kOk : Error("ERR DB index is out of range");
+  if (*database < 0 || *database >= kv::kDatabaseCount)
+    return Error("ERR DB index is out of range");
+  client.database = static_cast<uint32_t>(*database);
+  return kOk;
 }
 
 Reply SetReadLevel(Client& client, const Words& words) {

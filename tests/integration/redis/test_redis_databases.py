@@ -41,7 +41,8 @@ def test_each_database_has_its_own_keys(wires: list[Wire]) -> None:
 
 
 @pytest.mark.parametrize("failing", [
-    [["select", 16]], [["select", -1]], [["multi"], ["del", "a"], ["select", 1], ["exec"]]])
+    [["select", 16]], [["select", -1]], [["select", "x"]],
+    [["multi"], ["del", "a"], ["select", 1], ["exec"]]])
 def test_no_key_is_reached_after_a_failed_select(wires: list[Wire],
                                                  failing: list[list[object]]) -> None:
     wire = wires[0]
