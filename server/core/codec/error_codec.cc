@@ -2,6 +2,8 @@
 
 #include <string>
 
+#include "absl/strings/escaping.h"
+#include "base/utf8.h"
 #include "flotilla/v1/error.pb.h"
 #include "node/api/errors.h"
 
@@ -139,7 +141,8 @@ void EncodeError(const node::Error& error, Effect effect, v1::Error* out) {
   out->set_code(static_cast<int>(error.code));
   out->set_reason(ReasonOf(error));
   if (effect == Effect::kWrite) out->set_outcome(OutcomeOf(error.outcome));
-  out->set_message(error.message);
+  // A message may quote a part of the request, and clients cannot parse a string that is not UTF-8.
+  out->set_message(IsUtf8(error.message) ? error.message : absl::CHexEscape(error.message));
   out->set_session_full(node::IsSessionFull(error));
   const auto wait = std::chrono::ceil<std::chrono::milliseconds>(error.retry_after);
   out->set_retry_after_ms(static_cast<uint32_t>(wait.count()));

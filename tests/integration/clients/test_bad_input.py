@@ -47,6 +47,11 @@ def test_empty_and_oversized_keys_and_values_are_refused_with_limit_and_actual(n
     kv(node).Put(put(key=b"k" * 4096, value=b"v" * (1 << 20)), timeout=10)
 
 
+def test_an_error_that_quotes_half_a_character_can_be_parsed(node):
+    get = api.kv.GetRequest(key=b"k", header={"keyspace": "a" + "\u00e9" * 40})
+    assert "there is no keyspace" in error_of(refusal_of(node.kv.Get, get)).message
+
+
 def test_a_message_beyond_the_hard_cap_is_refused(node):
     error = refusal_of(node.kv.Put, api.kv.PutRequest(key=b"k", value=b"v" * (17 << 20)))
     assert error.code() == grpc.StatusCode.RESOURCE_EXHAUSTED
