@@ -179,6 +179,15 @@ absl::Status ValidateLimits(const ServerOptions& options) {
     return absl::InvalidArgumentError(
         "request.max-pending is 0, which refuses all requests; it must be at least 1");
   }
+  if (options.node.max_pending_bytes == 0 || options.core.requests.max_timeout <= Duration(0)) {
+    return absl::InvalidArgumentError(
+        "request.max-pending-size and request.max-timeout must be positive; 0 fails all requests");
+  }
+  constexpr uint64_t kMaxElectionTicks = 1'000'000'000;
+  if (options.election_timeout_ticks > kMaxElectionTicks) {
+    return absl::InvalidArgumentError(
+        absl::StrCat("raft.election-ticks must be at most ", kMaxElectionTicks));
+  }
   if (options.node.log.segment_bytes < kLeastLogSegment.bytes) {
     return absl::InvalidArgumentError(
         absl::StrCat("log.segment-size is ", FormatValue(ByteSize{options.node.log.segment_bytes}),

@@ -316,6 +316,10 @@ TEST(Configuration, RefusesLimitsBeyondTheHardCap) {
 TEST(Configuration, RefusesLimitsThatNothingCouldMeet) {
   EXPECT_THAT(MessageOf(FromFlags({"--request.max-pending=0"}).status()),
               HasSubstr("request.max-pending is 0"));
+  for (const char* bad : {"--request.max-pending-size=0", "--request.max-timeout=0s"})
+    EXPECT_THAT(MessageOf(FromFlags({bad}).status()), HasSubstr("must be positive"));
+  EXPECT_THAT(MessageOf(FromFlags({"--raft.election-ticks=4294967296"}).status()),
+              HasSubstr("raft.election-ticks must be at most"));
   EXPECT_THAT(MessageOf(FromFlags({"--log.segment-size=1KiB"}).status()),
               HasSubstr("log.segment-size is 1KiB; it must be at least 12KiB"));
   EXPECT_TRUE(FromFlags({"--request.max-pending=1", "--log.segment-size=12KiB"}).ok());
