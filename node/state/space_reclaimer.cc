@@ -1,9 +1,9 @@
 #include "node/state/space_reclaimer.h"
 
 #include <algorithm>
-#include <chrono>
 #include <utility>
 
+#include "base/limit.h"
 #include "base/status_macros.h"
 #include "kv/rows/rows.h"
 
@@ -14,7 +14,7 @@ namespace {
 // The pause after a step, as a multiple of the time that the step took.
 constexpr int kPause = 3;
 // A step also lasts as long as the disk hangs or the machine is suspended.
-constexpr Duration kLongestReclaimPause = std::chrono::seconds(10);
+FLOTILLA_LIMIT(Duration, kLongestReclaimPause, 10s, 1s);
 
 bool ExceedsLimit(const storage::SpaceUse& use, const GarbageLimit& limit) {
   const uint64_t live = use.bytes - use.garbage_bytes;
