@@ -1,8 +1,8 @@
 #include "node/txn/shared_commits.h"
 
 #include <algorithm>
-#include <chrono>
 #include <iterator>
+#include <memory>
 #include <utility>
 
 #include "base/coding.h"
@@ -18,8 +18,9 @@ FLOTILLA_LIMIT(size_t, kMaxCallersPerCommit, 256, 2);
 FLOTILLA_LIMIT(size_t, kMaxSharedBytes, 256 << 10, 4 << 10);
 // After this long, calls move on to the queue for locks, which keeps their deadlines.
 FLOTILLA_LIMIT(Duration, kLongestWaitToShare, 250ms, 20ms);
-// A commit fails at the earliest of its callers' deadlines, so all must be this close to the first.
-constexpr Duration kMaxDeadlineGap = std::chrono::milliseconds(250);
+// A commit may end this long before the latest deadline of its callers. Those with nearly the same
+// deadline then learn why it failed, and whether it may have been applied.
+FLOTILLA_LIMIT(Duration, kMaxDeadlineGap, 250ms, 20ms);
 
 }  // namespace
 
@@ -116,20 +117,13 @@ std::vector<SharedCommits::Call> SharedCommits::TakeGroup(std::list<Call>& waiti
   std::vector<Call> calls;
   size_t bytes = 0;
   size_t operations = 0;
-  const auto deadline_of = [](const Call& call) { return call.write.request.context.deadline; };
-  for (auto next = waiting.begin(); next != waiting.end() && calls.size() < kMaxCallersPerCommit;) {
-    if (!calls.empty() &&
-        std::chrono::abs(deadline_of(*next) - deadline_of(calls.front())) > kMaxDeadlineGap) {
-      ++next;
-      continue;
-    }
-    bytes += View(next->write.request.command).size();
-    operations += next->body.size();
+  for (; !waiting.empty() && calls.size() < kMaxCallersPerCommit; waiting.pop_front()) {
+    bytes += View(waiting.front().write.request.command).size();
+    operations += waiting.front().body.size();
     const bool fits = bytes <= std::min(kMaxSharedBytes, limits.max_command_bytes) &&
                       operations <= kv::MaxTxnOperations(limits);
     if (!fits && !calls.empty()) break;
-    calls.push_back(std::move(*next));
-    next = waiting.erase(next);
+    calls.push_back(std::move(waiting.front()));
   }
   return calls;
 }
@@ -143,20 +137,36 @@ void SharedCommits::RunTogether(std::vector<Call> calls, std::string queue) {
   kv::TxnBody body = calls.front().body.Slice(0, 0);
   body.shares.emplace();
   std::vector<kv::WriteIdentity> callers;
+  MonoTime& deadline = write.request.context.deadline;
   for (const Call& call : calls) {
     std::ranges::copy(call.body.operations, std::back_inserter(body.operations));
     std::ranges::copy(call.body.call.commands, std::back_inserter(body.call.commands));
     body.shares->push_back(static_cast<uint32_t>(call.body.size()));
     callers.push_back(call.identity);
-    MonoTime& deadline = write.request.context.deadline;
-    deadline = std::min(deadline, call.write.request.context.deadline);
+    deadline = std::max(deadline, call.write.request.context.deadline);
   }
   write.request.command =
       MakeBytes(kv::EncodeCommand({.keyspace = kv::KeyspaceOf(View(write.request.command)),
                                    .operation = kv::BeginTxn{body},
                                    .user = calls.front().user}));
-  write.done = [this, calls = std::move(calls), failures = failures_](WriteReply reply) mutable {
-    OnSharedReply(std::move(calls), std::move(reply), /*may_retry=*/failures == failures_);
+  // A caller with a much earlier deadline times out alone, and the commit goes on for the others.
+  const auto group = std::make_shared<std::vector<Call>>(std::move(calls));
+  const MonoTime earliest_end = deadline - kMaxDeadlineGap;
+  std::vector<TimerId> timers;
+  for (size_t i = 0; i < group->size(); ++i) {
+    const MonoTime own = (*group)[i].write.request.context.deadline;
+    if (own >= earliest_end) {
+      deadline = std::min(deadline, own);
+      continue;
+    }
+    timers.push_back(context_.env.executor.PostAt(own, [weak = std::weak_ptr(group), i] {
+      if (const auto waiting = weak.lock())
+        waiting->at(i).write.Answer({.error = DeadlineExceeded(Outcome::kUnknown)});
+    }));
+  }
+  write.done = [this, group, timers = std::move(timers), failures = failures_](WriteReply reply) {
+    for (const TimerId timer : timers) context_.env.executor.Cancel(timer);
+    OnSharedReply(std::move(*group), std::move(reply), /*may_retry=*/failures == failures_);
   };
   ContinueAfter(write, std::move(queue));
   coordinator_.Run(std::move(write), std::move(body), /*has_session=*/false, std::move(callers));
@@ -171,6 +181,7 @@ void SharedCommits::OnSharedReply(std::vector<Call> calls, WriteReply reply, boo
       reply.error.ok() ? answers.empty() : reply.error.outcome == Outcome::kNotApplied;
   for (size_t i = 0; i < calls.size(); ++i) {
     PendingWrite& write = calls[i].write;
+    if (write.answered()) continue;
     write.milestones = reply.milestones;
     if (!answers.empty()) {
       write.Answer({.result = std::move(answers[i])});

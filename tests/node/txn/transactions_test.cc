@@ -219,11 +219,15 @@ TEST_F(NodeTransactions, AShortTimeoutDoesNotFailTheOtherCallersOfTheSameKeys) {
   };
   // The first call commits alone. The disk then stalls under the commit of the others.
   Send(operation, [&](const WriteReply&) { sequences.Hold(SequenceSource::Use::kApply); });
+  Error timeout;
   Send(
-      operation, [](const WriteReply&) {}, std::chrono::milliseconds(800));
+      operation, [&](const WriteReply& reply) { timeout = reply.error; },
+      std::chrono::milliseconds(800));
   for (; running_ < 3; ++running_) Send(operation, expect_commit, std::chrono::seconds(30));
   Pass(std::chrono::seconds(1));
   EXPECT_EQ(running_, 3);
+  EXPECT_EQ(timeout.code, absl::StatusCode::kDeadlineExceeded);
+  EXPECT_EQ(timeout.outcome, Outcome::kUnknown);
   sequences.Release(SequenceSource::Use::kApply);
   Stop();
 }
