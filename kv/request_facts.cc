@@ -149,11 +149,6 @@ bool OnlyReads(const Operation& operation) {
   if (const auto* begin = std::get_if<BeginTxn>(&operation)) return BodyOnlyReads(begin->body);
   if (const auto* prepare = std::get_if<PrepareTxn>(&operation))
     return BodyOnlyReads(prepare->body);
-  if (const auto* txn = std::get_if<Txn>(&operation))
-    return std::ranges::all_of(txn->then, IsReadKey) &&
-           std::ranges::all_of(txn->otherwise, IsReadKey);
-  if (const auto* batch = std::get_if<Batch>(&operation))
-    return std::ranges::all_of(batch->operations, IsReadKey);
   const auto* const call = std::get_if<redis::Call>(&operation);
   return call != nullptr && call->is_transaction && !call->Writes();
 }
@@ -165,7 +160,7 @@ bool LazyCommand::NeedsSpace() {
   const bool grows = std::visit(needs_space, decoded->operation) || StoresRowsInSession(*decoded);
   // The system rows are few and bounded, and a full disk must not keep a user's permissions in
   // force.
-  return decoded->keyspace != kSystemKeyspace && grows && !OnlyReads(decoded->operation);
+  return decoded->keyspace != kSystemKeyspace && grows;
 }
 
 }  // namespace flotilla::kv

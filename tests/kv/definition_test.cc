@@ -151,13 +151,11 @@ TEST(Definition, AnEncodedCommandTellsItsSlotAndWhetherSpaceIsNeeded) {
   };
   EXPECT_EQ(LazyCommand(encode(Put{"k"})).Slot(), sharding::SlotOf("k"));
   EXPECT_EQ(LazyCommand(encode(DeleteRange{"k"})).Slot(), std::nullopt);
-  for (const Operation& operation : std::vector<Operation>{
-           Put{"k"}, RestorePage(), Txn{.then = {ReadKey{"k"}}, .otherwise = {Put{"k"}}}}) {
+  for (const Operation& operation : {Operation(Put{"k"}), Operation(RestorePage())}) {
     EXPECT_TRUE(LazyCommand(encode(operation)).NeedsSpace()) << operation.index();
   }
   for (const Operation& operation :
-       std::vector<Operation>{Delete{"k"}, DeleteRange(), OpenSession(), KeepAlive(),
-                              Txn{.then = {ReadKey{"k"}}}, Batch{{ReadKey{"k"}}}}) {
+       std::vector<Operation>{Delete{"k"}, DeleteRange(), OpenSession(), KeepAlive()}) {
     EXPECT_FALSE(LazyCommand(encode(operation)).NeedsSpace()) << operation.index();
   }
   EXPECT_TRUE(LazyCommand("malformed").NeedsSpace());
