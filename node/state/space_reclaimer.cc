@@ -13,7 +13,7 @@ namespace {
 
 // The pause after a step, as a multiple of the time that the step took.
 constexpr int kPause = 3;
-// A step also lasts as long as the disk hangs or the machine is suspended.
+// Without this limit, a step that waited for a hung disk could be followed by hours of pause.
 FLOTILLA_LIMIT(Duration, kLongestReclaimPause, 10s, 1s);
 
 bool ExceedsLimit(const storage::SpaceUse& use, const GarbageLimit& limit) {
