@@ -158,6 +158,7 @@ func connectFaulty(t *testing.T) (*Client, *network) {
 // reset breaks all connections, and lets new ones work.
 func (n *network) reset() {
 	for conn := range n.conns.Range {
+		n.conns.Delete(conn)
 		conn.(net.Conn).Close()
 	}
 	n.losesResponses.Store(false)
@@ -175,6 +176,10 @@ func (c lossyConn) Read(buffer []byte) (int, error) {
 			c.Close()
 		}
 		if err != nil || !c.network.losesResponses.Load() {
+			// What was read just before a reset must stay lost.
+			if _, isOpen := c.network.conns.Load(c.Conn); !isOpen {
+				return 0, net.ErrClosed
+			}
 			return n, err
 		}
 	}
