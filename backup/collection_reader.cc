@@ -59,7 +59,9 @@ CollectionReader::Commands CollectionReader::NextCommands() const {
                         std::to_string(elements_read_ + count_ - 1)});
   } else if (needs_stream_info()) {
     commands.push_back({"xrange", key_, "-", "+", "count", count});
-    commands.push_back({"xinfo", "stream", key_});
+    kv::redis::Words info = {"xinfo", "stream", key_};
+    if (count_ == 0) info.insert(info.end(), {"full", "count", "1"});
+    commands.push_back(std::move(info));
   } else if (type_ == ValueType::kStream) {
     commands.push_back(
         {"xrange", key_, cursor_.empty() ? "-" : "(" + cursor_, last_id_, "count", count});
@@ -98,7 +100,7 @@ absl::StatusOr<CollectionPage> CollectionReader::TakeReplies(std::span<Reply> re
 }
 
 absl::Status CollectionReader::ShrinkPage() {
-  // XINFO repeats two entries, which may leave no room for a third.
+  // XINFO repeats two entries. The smallest page has none of its own, and has XINFO list only one.
   const size_t least = needs_stream_info() ? 0 : 1;
   if (count_ <= least) return absl::OutOfRangeError("an element is too large for a reply");
   count_ = std::max(count_ / 16, least);

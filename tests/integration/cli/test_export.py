@@ -85,6 +85,18 @@ def test_a_hash_never_passes_for_an_empty_string(
         assert shell.records("flotilla import backup --whole --dry-run") == {"empty": ""}
 
 
+def test_a_stream_entry_of_over_half_a_reply_survives_export_and_import(
+        program: pathlib.Path, make_cluster: Callable[..., GrpcCluster],
+        tmp_path: pathlib.Path) -> None:
+    cluster = make_cluster(1)
+    ports = add_redis_ports(cluster)
+    shell, redis = Shell(program, cluster.start().nodes[0], tmp_path), Wire(ports[0])
+    fields = ["field", "v" * 1_000_000] * 6
+    assert redis("XADD", "stream", "1-1", *fields) == b"$3\r\n1-1\r\n"
+    shell.run("flotilla export one && flotilla del --all && flotilla import one")
+    assert redis("XRANGE", "stream", "-", "+") == b"*1\r\n*2\r\n$3\r\n1-1\r\n" + encode(*fields)
+
+
 def test_hashes_survive_export_and_import_without_the_redis_port(
         shell: Shell, program: pathlib.Path, make_cluster: Callable[..., GrpcCluster],
         tmp_path: pathlib.Path) -> None:
