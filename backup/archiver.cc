@@ -10,6 +10,7 @@
 #include "base/crc32c.h"
 #include "base/limit.h"
 #include "base/status_macros.h"
+#include "kv/cluster_version.h"
 
 namespace flotilla::backup {
 
@@ -47,7 +48,7 @@ Archiver::Archiver(Cluster& cluster, Store& store, Catalog& catalog, Options opt
   next_.number = NextNumber(catalog_);
   if (catalog_.points().empty()) return;
   next_.cluster = catalog_.points().back().cluster;
-  next_.has_transactions = catalog_.points().back().has_transactions;
+  next_.features = catalog_.points().back().features;
   for (const Mark& mark : catalog_.points().back().marks) {
     positions_[mark.shard] = catalog_.Position(mark.shard);
     behind_.insert(mark.shard);
@@ -212,6 +213,7 @@ absl::StatusOr<bool> Archiver::CopyLogsPast(const std::vector<Mark>& marks) {
   for (const Mark& mark : marks) {
     FLOTILLA_ASSIGN_OR_RETURN(const Cluster::Probe probe, cluster_.ProbeShard(mark.shard));
     if (probe.slot_range != mark.slot_range) return false;
+    next_.features.databases |= probe.cluster_version >= kv::kVersionWithDatabases;
     needed[mark.shard] = std::max(probe.index, mark.end);
   }
   for (const Mark& mark : marks) {
@@ -292,7 +294,7 @@ absl::Status Archiver::Commit(WallTime time, std::vector<Mark> marks, bool was_i
   FLOTILLA_DCHECK(std::ranges::all_of(marks, [](const Mark& one) { return one.floor <= one.end; }));
   next_.time = time;
   next_.marks = std::move(marks);
-  if (next_.has_transactions) {
+  if (next_.features.transactions) {
     for (Base& base : next_.bases) {
       if (base.parent.is_none()) base.first_point = next_.number + (was_idle ? 1 : 0);
     }
@@ -301,9 +303,8 @@ absl::Status Archiver::Commit(WallTime time, std::vector<Mark> marks, bool was_i
   FLOTILLA_RETURN_IF_ERROR(
       store_.Put(NameOfPoint(next_.number),
                  EncodePoint(next_, goes_back ? PointVersion::k2 : PointVersion::k1)));
-  catalog_.Close(std::exchange(next_, {.cluster = next_.cluster,
-                                       .number = next_.number + 1,
-                                       .has_transactions = next_.has_transactions}));
+  catalog_.Close(std::exchange(
+      next_, {.cluster = next_.cluster, .number = next_.number + 1, .features = next_.features}));
   log_file_number_ = 1;
   missed_.clear();
   is_first_point_ = false;
@@ -409,7 +410,8 @@ absl::Status Archiver::AddPiece(ShardId shard, const std::vector<raft::Entry>& e
   last_entries_[shard] = ChecksumOf(entries.back());
   const auto change = std::find_if(entries.rbegin(), entries.rend(), ChangesData);
   if (change != entries.rend()) last_changes_[shard] = change->index;
-  next_.has_transactions = next_.has_transactions || std::ranges::any_of(entries, HasTxnSteps);
+  next_.features.transactions =
+      next_.features.transactions || std::ranges::any_of(entries, HasTxnSteps);
   log_file_ += bytes;
   Count(bytes.size());
   return log_file_.size() >= kLogFileBytes ? WriteLogFile() : absl::OkStatus();

@@ -106,7 +106,7 @@ void Catalog::Add(Point point) {
 void Catalog::SetIdleUntil(WallTime time) {
   const Point& last = points_.back();
   idle_point_ = Point{last.cluster, last.number + 1, time, last.marks};
-  idle_point_->has_transactions = last.has_transactions;
+  idle_point_->features = last.features;
   for (Mark& mark : idle_point_->marks) mark.floor = mark.end;
 }
 

@@ -28,7 +28,8 @@ class Cluster {
   struct Probe {
     LogIndex index;  // of the last write that was acknowledged before the call, at least
     sharding::SlotRange slot_range;
-    WallTime now;  // by the clock of the node that answered
+    WallTime now;                  // by the clock of the node that answered
+    uint32_t cluster_version = 0;  // 0 from releases before 0.4.0
   };
   struct Entries {
     std::vector<raft::Entry> entries;

@@ -97,7 +97,7 @@ absl::StatusOr<LogIndex> FindCut(Store& store, const Interval& interval, WallTim
     for (const raft::Entry& entry : entries) {
       if (entry.index < first || entry.index > recipe.mark.end) continue;
       // That release has not noted from which point on each checkpoint serves.
-      if (interval.before != interval.after && !interval.after->has_transactions &&
+      if (interval.before != interval.after && !interval.after->features.transactions &&
           HasTxnSteps(entry)) {
         return absl::OutOfRangeError(
             "an older release of the CLI has archived the transactions around this time");

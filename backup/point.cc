@@ -15,7 +15,8 @@ namespace {
 
 constexpr auto kWithOtherPieces = static_cast<uint8_t>(PointVersion::k2);
 constexpr auto kWithTransactions = static_cast<uint8_t>(PointVersion::k3);
-constexpr RecordFormat kPointFormat{'B', kWithTransactions, "backup point"};
+constexpr auto kWithDatabases = static_cast<uint8_t>(PointVersion::k4);
+constexpr RecordFormat kPointFormat{'B', kWithDatabases, "backup point"};
 constexpr size_t kDigits = 10;
 
 void BaseFields(auto& base, auto& codec) {
@@ -29,7 +30,11 @@ void BaseFields(auto& base, auto& codec) {
 
 void PointFields(auto& point, auto& codec) {
   codec(point.cluster, point.number, point.time);
-  codec.Implied(point.has_transactions, codec.Since(kWithTransactions));
+  if (codec.Since(kWithDatabases)) {
+    codec.Flags(point.features.transactions, point.features.databases);
+  } else {
+    codec.Implied(point.features.transactions, codec.Since(kWithTransactions));
+  }
   codec.List(point.marks,
              [&codec](auto& mark) { codec(mark.shard, mark.slot_range, mark.floor, mark.end); });
   codec.List(point.bases, [&codec](auto& base) { BaseFields(base, codec); });
@@ -49,7 +54,8 @@ std::string Padded(uint64_t number) {
 }  // namespace
 
 std::string EncodePoint(const Point& point, PointVersion version) {
-  if (point.has_transactions) version = PointVersion::k3;
+  if (point.features.transactions) version = PointVersion::k3;
+  if (point.features.databases) version = PointVersion::k4;
   return WithCrc32c(kPointFormat.Write(static_cast<uint8_t>(version),
                                        [&](FieldWriter& codec) { PointFields(point, codec); }));
 }

@@ -54,6 +54,12 @@ struct Mark {
   LogIndex end;
 };
 
+// What a backup may hold that older releases would restore wrongly. Later points inherit it.
+struct PointFeatures {
+  bool transactions = false;  // the log has steps of transactions across shards
+  bool databases = false;     // the cluster's version allows the Redis databases 1 to 15
+};
+
 struct Point {
   ClusterId cluster;
   uint64_t number = 0;  // from 1
@@ -61,8 +67,7 @@ struct Point {
   std::vector<Mark> marks;  // their slot ranges cover the ring
   std::vector<Base> bases;
   std::vector<LogPiece> pieces;
-  // The log up to this point has steps of transactions across shards.
-  bool has_transactions = false;
+  PointFeatures features{};
 };
 
 // Wall clocks that differ by more than this are taken to be wrong.
@@ -75,10 +80,10 @@ inline constexpr const char* kIdlePointName = "points/idle";
 
 // Release 0.2.0 reads only version 1, and relies on its times to rise. Version 2 may go back in
 // time, and list the pieces of other points. Version 3 has transactions, which the releases that
-// cannot read it would tear.
-enum class PointVersion : uint8_t { k1 = 1, k2 = 2, k3 = 3 };
+// cannot read it would tear. Version 4 may have databases, which they would leave out.
+enum class PointVersion : uint8_t { k1 = 1, k2 = 2, k3 = 3, k4 = 4 };
 
-// A point that has transactions gets version 3 in any case.
+// Uses a later version if the point's features need it.
 std::string EncodePoint(const Point& point, PointVersion version = PointVersion::k1);
 // kDataLoss when damaged, kUnimplemented when of a newer format.
 absl::StatusOr<Point> DecodePoint(std::string_view bytes);

@@ -39,7 +39,7 @@ size_t FirstToKeep(const Catalog& catalog, const PruneOptions& options) {
 Point Merged(std::span<const Point> points) {
   const Point& last = points.back();
   Point merged{last.cluster, last.number, last.time, last.marks};
-  merged.has_transactions = last.has_transactions;
+  merged.features = last.features;
   for (const Point& point : points) {
     merged.bases.insert(merged.bases.end(), point.bases.begin(), point.bases.end());
     merged.pieces.insert(merged.pieces.end(), point.pieces.begin(), point.pieces.end());

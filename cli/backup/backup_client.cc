@@ -103,7 +103,7 @@ absl::StatusOr<BackupClient::Probe> BackupClient::ProbeShard(ShardId shard) {
   FLOTILLA_ASSIGN_OR_RETURN(const auto response, Ask<wire::ProbeShardResponse>(
                                                      shard, For<wire::ProbeShardRequest>(shard)));
   return Probe{LogIndex(response.index()), SlotRangeOf(response),
-               WallTime(Duration(response.unix_nanos()))};
+               WallTime(Duration(response.unix_nanos())), response.cluster_version()};
 }
 
 absl::StatusOr<std::optional<backup::Base>> BackupClient::MakeCopy(ShardId shard, NodeId preferred,

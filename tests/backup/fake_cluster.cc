@@ -116,7 +116,7 @@ absl::StatusOr<Cluster::Layout> FakeCluster::GetLayout() {
 absl::StatusOr<Cluster::Probe> FakeCluster::ProbeShard(ShardId shard) {
   FLOTILLA_RETURN_IF_ERROR(on_probe());
   const kv::AppliedState& applied = shards_.at(shard).machine->applied();
-  return Probe{applied.index, applied.descriptor.slot_range, WallNow()};
+  return Probe{applied.index, applied.descriptor.slot_range, WallNow(), cluster_version};
 }
 
 std::string FakeCluster::Checkpoint(ShardId shard, const std::string& dir) {

@@ -54,7 +54,8 @@ class FakeCluster final : public Cluster {
   void JumpClock(Duration by) { wall_ += by; }
   // The stamps of a shard's entries are this far ahead of that clock.
   std::map<ShardId, Duration> skews;
-  kv::Elapsed elapsed;  // of each entry
+  kv::Elapsed elapsed;           // of each entry
+  uint32_t cluster_version = 3;  // as ProbeShard reports it
   // Runs at each ProbeShard, and may fail it.
   std::function<absl::Status()> on_probe = [] { return absl::OkStatus(); };
 

@@ -51,10 +51,19 @@ TEST(Point, Version2NamesThePointOfEachPiece) {
 
 TEST(Point, Version3NamesThePointFromWhichEachCheckpointServes) {
   Point point = GoldenPoint();
-  point.has_transactions = true;
+  point.features.transactions = true;
   point.bases[0].first_point = 2;
   const std::string golden = tests::ReadGoldenFile("backup/point_v3.hex");
   EXPECT_EQ(tests::ToHex(EncodePoint(point)), tests::ToHex(golden));
+  EXPECT_EQ(EncodePoint(DecodePoint(golden).value()), golden);
+}
+
+TEST(Point, Version4ListsItsFeatures) {
+  Point point = GoldenPoint();
+  point.features.databases = true;
+  point.bases[0].first_point = 2;
+  const std::string golden = tests::ReadGoldenFile("backup/point_v4.hex");
+  EXPECT_EQ(tests::ToHex(EncodePoint(point, PointVersion::k2)), tests::ToHex(golden));
   EXPECT_EQ(EncodePoint(DecodePoint(golden).value()), golden);
 }
 

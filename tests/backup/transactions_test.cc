@@ -265,7 +265,23 @@ TEST_F(BackupOfTxns, OnlyTransactionsNeedTheNewFormat) {
   Create();
   Create();
   const Catalog catalog = Load();
-  for (const Point& point : catalog.points()) EXPECT_EQ(point.has_transactions, point.number > 2);
+  for (const Point& point : catalog.points())
+    EXPECT_EQ(point.features.transactions, point.number > 2);
+}
+
+TEST_F(BackupOfTxns, APointNotesDatabasesIndependentlyOfTransactions) {
+  Create();
+  cluster_.cluster_version = 4;
+  Create();
+  cluster_.cluster_version = 3;  // from a node that has yet to learn of the upgrade
+  ScriptedCommit(cluster_, AppendToAll("a")).StepUntilDone();
+  Create();
+  const Catalog catalog = Load();
+  ASSERT_EQ(catalog.points().size(), 3);
+  for (const Point& point : catalog.points()) {
+    EXPECT_EQ(point.features.databases, point.number > 1);
+    EXPECT_EQ(point.features.transactions, point.number > 2);
+  }
 }
 
 TEST_F(BackupOfTxns, WhatAnOlderReleaseHasArchivedIsRestoredOnlyAtItsPoints) {
@@ -274,7 +290,7 @@ TEST_F(BackupOfTxns, WhatAnOlderReleaseHasArchivedIsRestoredOnlyAtItsPoints) {
   const WallTime time = Note().time;
   Create();
   Point point = Load().points().back();
-  point.has_transactions = false;
+  point.features.transactions = false;
   ASSERT_TRUE(store_.Put(NameOfPoint(point.number), EncodePoint(point)).ok());
   EXPECT_TRUE(Refuses(time));
   EXPECT_EQ(ValueAt(point.time), "a");

@@ -120,6 +120,7 @@ class BackupService final : public RpcService {
                  response.set_first_slot(slot_range.first.value);
                  response.set_last_slot(slot_range.last.value);
                  response.set_unix_nanos(guard_.clock().WallNow().time_since_epoch().count());
+                 response.set_cluster_version(node_.cluster_version());
                  done(absl::OkStatus());
                });
     return absl::OkStatus();

@@ -313,6 +313,12 @@ def test_damage_is_found_before_the_cluster_is_touched(site: MakeSite) -> None:
     assert new.backup("restore b")["keys"] == 2001
 
 
+def test_a_point_has_a_version_that_releases_without_databases_refuse(site: MakeSite) -> None:
+    old = site("--shards=1", size=1)
+    old.backup("create b")
+    assert (old.folder / "b/points/0000000001").read_bytes().startswith(b"B\x04\x00")
+
+
 def test_wrong_places_are_refused(site: MakeSite) -> None:
     old, other = site("--shards=1", size=1), site("--shards=4", size=1)
     old.run("flotilla put k v && flotilla backup create b && mkdir papers && touch papers/letter")
