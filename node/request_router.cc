@@ -17,14 +17,10 @@ namespace {
 
 Error TooManyPending() { return Overloaded("too many requests are pending on this node"); }
 
-// Returns the share of the request budget up to which the command is admitted. Waiting locks leave
-// half to the others, and renewals have a reserve.
-double BudgetShareOf(kv::Handling handling, const RequestBudget& budget) {
-  constexpr double kHalf = 0.5;
-  constexpr double kWithReserve = 1.25;
-  if (!budget.HasUsed(kHalf)) return 1;
-  if (handling.queue == kv::LeaderQueue::kLeaseLocks) return kHalf;
-  return handling.passes_overload ? kWithReserve : 1;
+RequestBudget::Kind BudgetKindOf(kv::Handling handling) {
+  using Kind = RequestBudget::Kind;
+  if (handling.queue == kv::LeaderQueue::kLeaseLocks) return Kind::kLock;
+  return handling.passes_overload ? Kind::kUrgent : Kind::kOrdinary;
 }
 
 // The node's own commands already name the user for whom they work.
@@ -52,8 +48,8 @@ void RequestRouter::Write(WriteRequest request, WriteDone done) {
   if (!refusal.has_value()) refusal = context_.RefuseIfTooNew(View(request.command));
   std::optional<RequestBudget::Permit> permit;
   if (!refusal.has_value()) {
-    const double share = BudgetShareOf(command.handling(), budget_);
-    permit = AcquirePermit(request.context, View(request.command).size(), share);
+    permit = AcquirePermit(request.context, View(request.command).size(),
+                           BudgetKindOf(command.handling()));
     if (!permit.has_value()) refusal = TooManyPending();
   }
   if (refusal.has_value()) {
@@ -118,9 +114,10 @@ std::optional<Error> RequestRouter::Authorize(const RequestContext& context,
 
 // A node's own requests are few, and must get through while clients overload it.
 std::optional<RequestBudget::Permit> RequestRouter::AcquirePermit(const RequestContext& context,
-                                                                  size_t bytes, double share) {
+                                                                  size_t bytes,
+                                                                  RequestBudget::Kind kind) {
   return context.principal == kNodePrincipal ? RequestBudget::Permit()
-                                             : budget_.Take(bytes, share, context.principal);
+                                             : budget_.Take(bytes, kind, context.principal);
 }
 
 // A caller that names a shard does its own routing and gets every refusal. So does a node that

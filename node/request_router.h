@@ -38,8 +38,9 @@ class RequestRouter {
   bool IsRestricted(const RequestContext& context, uint32_t keyspace) const;
   template <typename Request>
   std::optional<Error> Authorize(const RequestContext& context, const Request& request) const;
-  std::optional<RequestBudget::Permit> AcquirePermit(const RequestContext& context, size_t bytes,
-                                                     double share = 1);
+  std::optional<RequestBudget::Permit> AcquirePermit(
+      const RequestContext& context, size_t bytes,
+      RequestBudget::Kind kind = RequestBudget::Kind::kOrdinary);
   RetryState RetryStateOf(const Target& target);
   void TryCommand(PendingWrite& write, kv::LazyCommand& command);
   // `key` may point into the request.

@@ -3,6 +3,7 @@
 #ifndef FLOTILLA_NODE_REQUESTS_REQUEST_BUDGET_H_
 #define FLOTILLA_NODE_REQUESTS_REQUEST_BUDGET_H_
 
+#include <algorithm>
 #include <cmath>
 #include <cstddef>
 #include <cstdint>
@@ -17,10 +18,30 @@
 namespace flotilla::node {
 
 class RequestBudget {
+  struct Held {
+    void Add(size_t bytes, bool is_lock) {
+      all += {1, bytes};
+      if (is_lock) locks += {1, bytes};
+    }
+    void Remove(size_t bytes, bool is_lock) {
+      all -= {1, bytes};
+      if (is_lock) locks -= {1, bytes};
+    }
+
+    Usage all;
+    Usage locks;
+  };
+
  public:
+  enum class Kind : uint8_t {
+    kOrdinary,
+    kLock,    // may wait for long, so all of them together get only half of the budget
+    kUrgent,  // may exceed the budget by a quarter
+  };
+
   RequestBudget(size_t max_requests, size_t max_bytes)
       : max_requests_(max_requests), max_bytes_(max_bytes) {}
-  ~RequestBudget() { FLOTILLA_DCHECK(total_ == Usage()); }
+  ~RequestBudget() { FLOTILLA_DCHECK(total_.all == Usage()); }
   RequestBudget(const RequestBudget&) = delete;
   RequestBudget& operator=(const RequestBudget&) = delete;
 
@@ -31,63 +52,72 @@ class RequestBudget {
     Permit(Permit&& other) noexcept
         : budget_(std::exchange(other.budget_, nullptr)),
           user_(other.user_),
-          bytes_(other.bytes_) {}
+          bytes_(other.bytes_),
+          is_lock_(other.is_lock_) {}
     Permit& operator=(Permit&& other) noexcept {
       if (this == &other) return *this;
       Release();
       budget_ = std::exchange(other.budget_, nullptr);
       user_ = other.user_;
       bytes_ = other.bytes_;
+      is_lock_ = other.is_lock_;
       return *this;
     }
     ~Permit() { Release(); }
 
     void Release() {
       if (budget_ == nullptr) return;
-      budget_->total_ -= {1, bytes_};
-      *user_ -= {1, bytes_};
+      budget_->total_.Remove(bytes_, is_lock_);
+      user_->Remove(bytes_, is_lock_);
       budget_ = nullptr;
     }
 
    private:
     friend class RequestBudget;
-    Permit(RequestBudget& budget, Usage& user, size_t bytes)
-        : budget_(&budget), user_(&user), bytes_(bytes) {}
+    Permit(RequestBudget& budget, Held& user, size_t bytes, bool is_lock)
+        : budget_(&budget), user_(&user), bytes_(bytes), is_lock_(is_lock) {}
 
     RequestBudget* budget_ = nullptr;
-    Usage* user_ = nullptr;
+    Held* user_ = nullptr;
     size_t bytes_ = 0;
+    bool is_lock_ = false;
   };
 
-  // Whether this share of either limit is in use.
-  bool HasUsed(double share) const { return !HasRoomFor(total_, total_, LimitAt(share)); }
-
-  // Returns nullopt when that share of the budget is used up. Until then a request of any size gets
+  // Returns nullopt when the budget for this kind is used up. Until then a request of any size gets
   // a permit.
-  std::optional<Permit> Take(size_t bytes, double share = 1, const std::string& user = {}) {
-    Usage& own = user.empty() ? anonymous_ : users_[user];
-    if (!HasRoomFor(own, total_, LimitAt(share))) return std::nullopt;
-    own += {1, bytes};
-    total_ += {1, bytes};
-    return Permit(*this, own, bytes);
+  std::optional<Permit> Take(size_t bytes, Kind kind = Kind::kOrdinary,
+                             const std::string& user = {}) {
+    constexpr double kShareOfLocks = 0.5;
+    constexpr double kWithReserve = 1.25;
+    Held& own = user.empty() ? anonymous_ : users_[user];
+    const bool is_lock = kind == Kind::kLock;
+    if (!HasRoomFor(own.all, total_.all, LimitAt(kind == Kind::kUrgent ? kWithReserve : 1)) ||
+        (is_lock && !HasRoomFor(own.locks, total_.locks, LimitAt(kShareOfLocks)))) {
+      return std::nullopt;
+    }
+    own.Add(bytes, is_lock);
+    total_.Add(bytes, is_lock);
+    return Permit(*this, own, bytes, is_lock);
   }
 
-  size_t requests() const { return total_.count; }
-  size_t bytes() const { return total_.bytes; }
+  size_t requests() const { return total_.all.count; }
+  size_t bytes() const { return total_.all.bytes; }
 
  private:
   Usage LimitAt(double share) const {
     const auto part = [share](size_t whole) {
-      return static_cast<uint64_t>(std::ceil(share * static_cast<double>(whole)));
+      constexpr double kLargest = 0x1p63;  // the conversion must not overflow
+      return static_cast<uint64_t>(
+          std::min(kLargest, std::ceil(share * static_cast<double>(whole))));
     };
     return {part(max_requests_), part(max_bytes_)};
   }
 
   const size_t max_requests_;
   const size_t max_bytes_;
-  Usage total_;
-  Usage anonymous_;
-  std::map<std::string, Usage> users_;  // permits point to the entries, which therefore stay
+  Held total_;
+  Held anonymous_;
+  std::map<std::string, Held> users_;  // permits point to the entries, which therefore stay
 };
 
 }  // namespace flotilla::node

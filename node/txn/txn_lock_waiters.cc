@@ -94,7 +94,8 @@ bool TxnLockWaiters::HasReservation(const kv::TxnBody& body) const {
 void TxnLockWaiters::Insert(Waiter waiter, size_t bytes) {
   const std::string user =
       std::visit([](const auto& one) { return one.request.context.principal; }, waiter.request);
-  std::optional<RequestBudget::Permit> permit = context_.parked.Take(bytes, /*share=*/1, user);
+  std::optional<RequestBudget::Permit> permit =
+      context_.parked.Take(bytes, RequestBudget::Kind::kOrdinary, user);
   if (!permit.has_value()) {
     return Refuse(waiter, Overloaded("too many requests wait for the locks of transactions"));
   }
