@@ -360,6 +360,20 @@ void KeyCopies::PutTreeField(const CollectionHead& head, std::string_view name,
   Assign(Emplace(collections_.at(head.id - 1), name).first, value);
 }
 
+void KeyCopies::PrefetchMembers(const CollectionHead& head,
+                                std::span<const std::string_view> members) {
+  FLOTILLA_LIMIT(size_t, kMembersPerFetch, 1024, 2);
+  const CollectionCopy& copy = collections_.at(head.id - 1);
+  for (auto next = members.begin(); next != members.end() && status_.ok();) {
+    KeyToCopy asked{copy.walked.key};
+    for (; next != members.end() && asked.fields.size() < kMembersPerFetch; ++next) {
+      std::string name = MemberField(*next);
+      if (!copy.Knows(name)) asked.fields.push_back(std::move(name));
+    }
+    if (!asked.fields.empty()) FetchPart(asked);
+  }
+}
+
 void KeyCopies::NoteDamage() { status_.Update(absl::DataLossError("a collection is damaged")); }
 
 void KeyCopies::WalkFields(const CollectionHead& head, uint64_t cursor,

@@ -9,6 +9,7 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -93,6 +94,8 @@ class KeyCopies final : public Store {
                   absl::FunctionRef<bool(const Field&)> visit) override;
   void PutTreeField(const CollectionHead& head, std::string_view name,
                     std::optional<std::string_view> value) override;
+  void PrefetchMembers(const CollectionHead& head,
+                       std::span<const std::string_view> members) override;
   void NoteDamage() override;
   void Spend(uint64_t bytes) override { bytes_handled_ += bytes; }
   uint64_t NextRandom() override { return random_.Next(); }

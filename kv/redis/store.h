@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -79,6 +80,9 @@ class Store {
                             std::optional<std::string_view> value) = 0;
   // Has the pages and all below them deleted in the background.
   virtual void DropPages(const CollectionHead& /*head*/, const DroppedPages& /*dropped*/) {}
+  // Announces lookups of these members of a sorted set, which a copy can fetch together.
+  virtual void PrefetchMembers(const CollectionHead& /*head*/,
+                               std::span<const std::string_view> /*members*/) {}
   // A page is missing or malformed.
   virtual void NoteDamage() {}
 

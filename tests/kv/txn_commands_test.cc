@@ -156,6 +156,24 @@ TEST_F(TxnCommands, ACopyOfATreeReadsAheadOnlyForLongWalks) {
   EXPECT_LT(fetches_, 40);
 }
 
+TEST_F(TxnCommands, IntersectionsAndDifferencesOfCopiesFetchMembersInBatches) {
+  Fill("zadd", x_, 2000);
+  Fill("zadd", y_, 3000);
+  Ask({"zremrangebyrank", y_, "0", "499"});
+  most_fields_ = 2000;  // as if a set were too large to be copied whole
+  for (const redis::Words& words :
+       std::vector<redis::Words>{{"zinter", "2", x_, y_, "withscores"},
+                                 {"zdiff", "2", x_, y_},
+                                 {"zintercard", "2", x_, y_, "limit", "700"}}) {
+    redis::KeyCopies copies(*this, Limits().max_value_bytes);
+    fetches_ = 0;
+    EXPECT_TRUE(redis::FindCommand(words[0])->run({words, copies, false}) == Ask(words));
+    EXPECT_LT(fetches_, 40) << words[0];
+  }
+  EXPECT_EQ(Ask({"zintercard", "2", x_, y_, "limit", "700"}), ":700\r\n");
+  EXPECT_EQ(Ask({"zintercard", "2", x_, y_}), ":1500\r\n");
+}
+
 TEST_F(TxnCommands, ACopyAsksForLessIfTheAnswerIsTooLarge) {
   Fill("rpush", x_, 300);
   Fill("hset", y_, 300);

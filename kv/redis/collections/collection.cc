@@ -96,6 +96,10 @@ std::optional<std::string> Collection::ElementIfPresent(std::string_view member,
   return element;
 }
 
+void Collection::PrefetchMembers(std::span<const std::string_view> members) const {
+  if (exists() && HasMemberRows(*item_.collection)) store().PrefetchMembers(head(), members);
+}
+
 std::optional<std::string> Collection::FindMember(std::string_view member) const {
   std::optional<std::string> found;
   if (!HasMemberRows(head())) {

@@ -43,6 +43,8 @@ class Collection : public Tree {
   // The rest is for sorted sets. To change a score, erase the old element before inserting the new.
   // Returns the element of a member, which begins with its score.
   std::optional<std::string> FindMember(std::string_view member) const;
+  // As Store::PrefetchMembers.
+  void PrefetchMembers(std::span<const std::string_view> members) const;
   // Visits about `count` saved elements, or all of a small set. Returns the next cursor, or 0.
   uint64_t ScanMembers(uint64_t cursor, uint64_t count,
                        absl::FunctionRef<void(std::string_view element)> visit) const;

@@ -26,6 +26,13 @@ struct Operand {
     const std::optional<std::string> element = set.FindMember(member);
     return element.has_value() ? std::optional(Weighted(*element)) : std::nullopt;
   }
+  void Prefetch(const auto& scored_members) const {
+    if (type == ValueType::kSet) return;
+    std::vector<std::string_view> members;
+    members.reserve(scored_members.size());
+    for (const auto& [member, score] : scored_members) members.push_back(member);
+    set.PrefetchMembers(members);
+  }
   double Weighted(std::string_view element) const {
     // On some processors the compiler could fuse this with a later sum, and round differently.
     const volatile double product = type == ValueType::kSet ? weight : weight * ScoreOf(element);
@@ -59,6 +66,7 @@ class Combination {
 
  private:
   enum class Aggregate : uint8_t { kSum, kMin, kMax };
+  using Candidates = std::vector<std::pair<std::string, double>>;
   using Arguments = std::span<const std::string>;
 
   bool IsOperation(std::string_view name) const {
@@ -150,16 +158,35 @@ class Combination {
     for (const Operand* operand : order_) AddAll(*operand);
   }
 
+  // Works in batches, because a lookup in another shard costs a round trip. They begin small, so
+  // that a LIMIT that is soon reached wastes little.
   void Intersect() {
+    constexpr size_t kLargestBatch = 1024;
+    size_t batch_size = 1;
+    Candidates batch;
     Walk(*order_[0], [&](std::string_view member, double score) {
-      for (const Operand* other : std::span(order_).subspan(1)) {
-        const std::optional<double> found = Find(*other, member);
-        if (!found.has_value()) return true;
-        score = Merge(score, *found);
-      }
-      if (!counts_) result_.emplace(member, score);
-      return ++common_members_ != limit_;
+      batch.emplace_back(member, score);
+      if (batch.size() < batch_size) return true;
+      batch_size = std::min(2 * batch_size, kLargestBatch);
+      AddCommon(std::exchange(batch, {}));
+      return limit_ == 0 || common_members_ < limit_;
     });
+    AddCommon(std::move(batch));
+    if (limit_ > 0) common_members_ = std::min(common_members_, limit_);
+  }
+
+  void AddCommon(Candidates candidates) {
+    for (const Operand* other : std::span(order_).subspan(1)) {
+      if (candidates.empty()) return;
+      other->Prefetch(candidates);
+      for (auto& [member, score] : std::exchange(candidates, {})) {
+        if (const std::optional<double> found = Find(*other, member))
+          candidates.emplace_back(std::move(member), Merge(score, *found));
+      }
+    }
+    common_members_ += std::ssize(candidates);
+    if (counts_) return;
+    for (auto& [member, score] : candidates) result_.emplace(std::move(member), score);
   }
 
   // Each step costs as much as the smaller of its two sides.
@@ -168,6 +195,7 @@ class Combination {
     for (const Operand* other : std::span(order_).subspan(1)) {
       if (work_.is_exceeded()) return;
       if (other->set.size() > result_.size()) {
+        other->Prefetch(result_);
         std::erase_if(result_,
                       [&](const auto& one) { return Find(*other, one.first).has_value(); });
       } else {
