@@ -6,6 +6,14 @@
 #include "storage/disks/reserved_disk.h"
 
 namespace flotilla::server {
+namespace {
+
+// Writes proposed before the node noticed the low space must still fit.
+uint64_t BytesThatEnginesLeaveFree(const ServerOptions& options) {
+  return options.node.disk_reserve_bytes / 4;
+}
+
+}  // namespace
 
 node::NodeOptions NodeOptionsOf(const ServerOptions& options) {
   node::NodeOptions node = options.node;
@@ -25,8 +33,8 @@ node::NodeOptions NodeOptionsOf(const ServerOptions& options) {
   node.raft.heartbeat_ticks = static_cast<int>(options.heartbeat_ticks);
   node.raft.quorum_of_one = options.breakage.quorum_of_one;
   node.disk_reserve_bytes = MinFreeBytesOf(options);
-  // The log may go as far as the engines, whose flushes would otherwise shut it out.
-  node.log.max_keep_free_bytes = options.node.disk_reserve_bytes / 4;
+  // If the log had to leave more space free than the engines, their flushes could stop it.
+  node.log.max_keep_free_bytes = BytesThatEnginesLeaveFree(options);
   return node;
 }
 
@@ -68,8 +76,7 @@ storage::LevelDBOptions EngineOptionsOf(const ServerOptions& options,
   engine.open_tables_max = descriptors.tables;
   engine.write_buffer_bytes = options.node.memtable_budget_bytes;
   engine.block_cache_bytes = options.engine_cache_bytes.bytes;
-  // Writes proposed before the node noticed the low space must still fit.
-  engine.reserved_disk_bytes = options.node.disk_reserve_bytes / 4;
+  engine.reserved_disk_bytes = BytesThatEnginesLeaveFree(options);
   engine.disk_bytes_for_others = storage::ReservedDisk::KeptFromTables(ReserveBytesOf(options));
   // A node's own writes stop above this, so it still compacts a disk that it has filled itself.
   engine.compaction_room_bytes = options.node.disk_reserve_bytes / 4 * 3;

@@ -1,5 +1,5 @@
 // Redis commands on the keys of one slot, as they travel to a shard and into its log. Their facts
-// come from the table of commands, so kv/redis/commands.cc defines the methods.
+// come from the table of commands, so kv/redis/commands.cc defines most methods.
 #ifndef FLOTILLA_KV_COMMANDS_REDIS_CALL_H_
 #define FLOTILLA_KV_COMMANDS_REDIS_CALL_H_
 

@@ -109,7 +109,8 @@ LevelDBCompactionLayout* PickDueThatFits(LevelDBVersionsLayout* versions) {
 LevelDBCompactionLayout* PickRangeThatFits(LevelDBVersionsLayout* versions, int level,
                                            const std::string* first_row,
                                            const std::string* last_row) {
-  // Not those of level 0, which have the newest deletions. The hold keeps new ones from coming.
+  // No table of level 0 may be skipped, because those have the newest deletions. The pass still
+  // ends, because a held memtable adds no tables.
   const auto* const env = dynamic_cast<LevelDBEnv*>(versions->env);
   if (level == 0 && env != nullptr && env->memtable_held()) first_row = nullptr;
   return FitToDisk(OwnedCompaction(PickWholeRange(versions, level, first_row, last_row)), versions)

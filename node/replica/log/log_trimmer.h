@@ -38,7 +38,7 @@ class LogTrimmer {
   Unflushed Flushable() const;
   void RequestFlush();
   // Returns whether the next entries may be applied. Otherwise a compaction is making room for
-  // them, and its end brings a turn.
+  // them, and wakes the replica when it ends.
   bool EnsureRoomToApply();
   void SetMemoryShare(const raft::MemoryShare& share) { shared_.core.SetMemoryShare(share); }
   // Keeps the entries behind this one, as for a lagging peer.
