@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/decimal.h"
+#include "base/limit.h"
 #include "kv/redis/collections/command_steps.h"
 #include "kv/redis/collections/members.h"
 #include "kv/redis/collections/pop_arguments.h"
@@ -161,7 +162,7 @@ class Combination {
   // Works in batches, because a lookup in another shard costs a round trip. They begin small, so
   // that a LIMIT that is soon reached wastes little.
   void Intersect() {
-    constexpr size_t kLargestBatch = 1024;
+    FLOTILLA_LIMIT(size_t, kLargestBatch, 1024, 2);
     size_t batch_size = 1;
     Candidates batch;
     Walk(*order_[0], [&](std::string_view member, double score) {

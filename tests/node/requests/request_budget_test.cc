@@ -8,7 +8,7 @@
 namespace flotilla::node {
 namespace {
 
-using Kind = RequestBudget::Kind;
+using RequestKind = RequestBudget::Kind;
 using Permit = RequestBudget::Permit;
 
 TEST(RequestBudget, RefusesWhenAllRequestsAreTaken) {
@@ -31,22 +31,22 @@ TEST(RequestBudget, RefusesWhenAllBytesAreTaken) {
 
 TEST(RequestBudget, AUserWhoTakesAllLeavesRoomForOthers) {
   RequestBudget budget(100, 100);
-  const std::optional<Permit> large = budget.Take(50, Kind::kLock, "ada");
-  EXPECT_FALSE(budget.Take(1, Kind::kLock, "ada").has_value());
-  EXPECT_TRUE(budget.Take(1, Kind::kLock, "bob").has_value());
+  const std::optional<Permit> large = budget.Take(50, RequestKind::kLock, "ada");
+  EXPECT_FALSE(budget.Take(1, RequestKind::kLock, "ada").has_value());
+  EXPECT_TRUE(budget.Take(1, RequestKind::kLock, "bob").has_value());
 }
 
 TEST(RequestBudget, TheOtherRequestsOfOneUserLeaveRoomForLocks) {
   RequestBudget budget(100, 100);
-  const std::optional<Permit> large = budget.Take(100, Kind::kOrdinary, "ada");
-  EXPECT_FALSE(budget.Take(1, Kind::kLock, "ada").has_value());
+  const std::optional<Permit> large = budget.Take(100, RequestKind::kOrdinary, "ada");
+  EXPECT_FALSE(budget.Take(1, RequestKind::kLock, "ada").has_value());
   // Each permit is released at once.
-  for (int i = 0; i < 3; ++i) EXPECT_TRUE(budget.Take(50, Kind::kLock, "bob").has_value());
+  for (int i = 0; i < 3; ++i) EXPECT_TRUE(budget.Take(50, RequestKind::kLock, "bob").has_value());
 }
 
 TEST(RequestBudget, TheLargestLimitsAdmitEveryKind) {
   RequestBudget budget(SIZE_MAX, SIZE_MAX);
-  for (const Kind kind : {Kind::kOrdinary, Kind::kLock, Kind::kUrgent})
+  for (const RequestKind kind : {RequestKind::kOrdinary, RequestKind::kLock, RequestKind::kUrgent})
     EXPECT_TRUE(budget.Take(1, kind).has_value());
 }
 
