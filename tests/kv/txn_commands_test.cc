@@ -161,17 +161,30 @@ TEST_F(TxnCommands, IntersectionsAndDifferencesOfCopiesFetchMembersInBatches) {
   Fill("zadd", y_, 3000);
   Ask({"zremrangebyrank", y_, "0", "499"});
   most_fields_ = 2000;  // as if a set were too large to be copied whole
+  int fetches_of_pages = 0;
+  for (const std::string& key : {x_, y_}) {
+    AskCopy({"zrange", key, "0", "-1"});
+    fetches_of_pages += fetches_;
+  }
+  ASSERT_LT(fetches_of_pages, 400);
   for (const redis::Words& words :
        std::vector<redis::Words>{{"zinter", "2", x_, y_, "withscores"},
                                  {"zdiff", "2", x_, y_},
+                                 {"zintercard", "2", x_, y_, "limit", "1"},
                                  {"zintercard", "2", x_, y_, "limit", "700"}}) {
     redis::KeyCopies copies(*this, Limits().max_value_bytes);
     fetches_ = 0;
     EXPECT_TRUE(redis::FindCommand(words[0])->run({words, copies, false}) == Ask(words));
-    EXPECT_LT(fetches_, 40) << words[0];
+    EXPECT_LT(fetches_, fetches_of_pages + 20) << words[0];
   }
   EXPECT_EQ(Ask({"zintercard", "2", x_, y_, "limit", "700"}), ":700\r\n");
   EXPECT_EQ(Ask({"zintercard", "2", x_, y_}), ":1500\r\n");
+}
+
+TEST_F(TxnCommands, AnIntersectionExaminesLittleBeyondItsLimit) {
+  for (int i = 0; i < 260; ++i)
+    Ask({"zadd", x_, std::to_string(i), std::to_string(i) + std::string(70'000, 'm')});
+  EXPECT_EQ(Ask({"zintercard", "2", x_, x_, "limit", "130"}), ":130\r\n");
 }
 
 TEST_F(TxnCommands, ACopyAsksForLessIfTheAnswerIsTooLarge) {

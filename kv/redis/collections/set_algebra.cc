@@ -159,16 +159,18 @@ class Combination {
     for (const Operand* operand : order_) AddAll(*operand);
   }
 
-  // Works in batches, because a lookup in another shard costs a round trip. They begin small, so
-  // that a LIMIT that is soon reached wastes little.
+  // Works in batches, because a lookup in another shard costs a round trip. They begin small and
+  // are bounded in bytes, so that little work is done beyond a LIMIT.
   void Intersect() {
-    FLOTILLA_LIMIT(size_t, kLargestBatch, 1024, 2);
-    size_t batch_size = 1;
+    FLOTILLA_LIMIT(size_t, kLargestBatchBytes, 128 << 10, 64);
     Candidates batch;
+    size_t bytes = 0;
+    size_t batch_end = 0;
     Walk(*order_[0], [&](std::string_view member, double score) {
       batch.emplace_back(member, score);
-      if (batch.size() < batch_size) return true;
-      batch_size = std::min(2 * batch_size, kLargestBatch);
+      bytes += kCandidateOverhead + member.size();
+      if (bytes < batch_end) return true;
+      batch_end = bytes + std::min(bytes, kLargestBatchBytes);
       AddCommon(std::exchange(batch, {}));
       return limit_ == 0 || common_members_ < limit_;
     });
@@ -237,6 +239,7 @@ class Combination {
   }
 
   static constexpr size_t kOperandOverhead = 1024;
+  static constexpr size_t kCandidateOverhead = 40;
 
   const Request& request_;
   const bool is_sorted_ = request_.name().starts_with('z');
