@@ -41,6 +41,7 @@ FIXED = {
         kEntriesTrimmedTogether kSmallSet""",
     "users rely on it: a smaller one would refuse valid requests, or break a promise": """
         kAsSmallAsADelete kBytesOnLowDisk kCopiedBytesLimit kDebtMax kDefaultProgressInterval
+        kEntryFieldsMax
         kFreeWords kHandledBytesLimit kHandledBytesMax kLeastSplitBytes kLittleInput kLittleMemory
         kLoginSeconds kLongestTick kLongestTimeout kLongestUnused kMaxBytesPerPart kMaxCommandBytes
         kMaxCommands kMaxKeyBytes kMaxKeysPerLease kMaxLeaseTtlMs kMaxLeasedKeyBytesPerShard

@@ -85,15 +85,19 @@ def test_a_hash_never_passes_for_an_empty_string(
         assert shell.records("flotilla import backup --whole --dry-run") == {"empty": ""}
 
 
-def test_a_stream_entry_of_over_half_a_reply_survives_export_and_import(
+def test_the_largest_stream_entries_survive_export_and_import(
         program: pathlib.Path, make_cluster: Callable[..., GrpcCluster],
         tmp_path: pathlib.Path) -> None:
-    cluster = make_cluster(1)
+    cluster = make_cluster(1, ["--max-value-size=8MiB", "--max-command-size=8MiB"])
     ports = add_redis_ports(cluster)
     shell, redis = Shell(program, cluster.start().nodes[0], tmp_path), Wire(ports[0])
     fields = ["field", "v" * 1_000_000] * 6
     assert redis("XADD", "stream", "1-1", *fields) == b"$3\r\n1-1\r\n"
+    assert b"at most 32768 fields" in redis("XADD", "wide", "*", *["", ""] * 32_769)
+    for count in 32_768, 20_000, 32_768, 4_000, 32_768:
+        redis("XADD", "wide", "*", *["", ""] * count)
     shell.run("flotilla export one && flotilla del --all && flotilla import one")
+    assert redis("XLEN", "wide") == b":5\r\n"
     assert redis("XRANGE", "stream", "-", "+") == b"*1\r\n*2\r\n$3\r\n1-1\r\n" + encode(*fields)
 
 
