@@ -10,6 +10,7 @@
 #include "absl/status/statusor.h"
 #include "backup/point.h"
 #include "kv/applied_state.h"
+#include "kv/cluster_version.h"
 #include "kv/commands/restore_page.h"
 #include "kv/result.h"
 #include "sharding/shard_descriptor.h"
@@ -23,7 +24,8 @@ class Cluster {
  public:
   struct Layout {
     ClusterId id;
-    std::vector<sharding::ShardDescriptor> shards;  // they cover the ring, in its order
+    std::vector<sharding::ShardDescriptor> shards;         // they cover the ring, in its order
+    uint32_t cluster_version = kv::kNewestClusterVersion;  // 0 from releases before 0.4.0
   };
   struct Probe {
     LogIndex index;  // of the last write that was acknowledged before the call, at least

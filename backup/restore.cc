@@ -95,6 +95,22 @@ uint64_t IdOf(ClusterId source, const RestoreOptions& options) {
   return (source.value() << 33) | (uint64_t{1} << 32) | Crc32c(what);
 }
 
+// A cluster that refused a page in the middle of a restore would stay blocked.
+absl::Status RefuseKeysOfVersion4(const std::vector<Recipe>& recipes, const Workshop& workshop,
+                                  const RestoreOptions& options) {
+  const auto check = [](uint32_t database, std::string_view, const kv::DataRow& row) {
+    if (database == 0 && !kv::IsTreeType(row.type)) return absl::OkStatus();
+    return WithHint(absl::FailedPreconditionError(
+                        "the backup has Redis types or databases that need cluster version 4"),
+                    "upgrade the cluster's nodes, and run flotilla cluster upgrade");
+  };
+  RestoreProgress progress;
+  return ForEachShard(recipes, workshop, progress, [&](const RebuiltShard& shard) {
+    options.on_progress(progress);
+    return shard.ForEachKey(options.prefix, check);
+  });
+}
+
 class Restorer {
  public:
   Restorer(PageSender& sender, const Workshop& workshop, const RestoreOptions& options)
@@ -220,6 +236,10 @@ absl::StatusOr<RestoreProgress> Restore(const Catalog& catalog, const Workshop& 
         "nothing is left to do; --live restores keys that were deleted since");
   }
   FLOTILLA_RETURN_IF_ERROR(CheckFilesOf(recipes, workshop.store));
+  if (catalog.points().back().features.databases &&
+      layout.cluster_version < kv::kVersionWithDatabases) {
+    FLOTILLA_RETURN_IF_ERROR(RefuseKeysOfVersion4(recipes, workshop, options));
+  }
   return Restorer(sender, workshop, options).Run(source, layout.id, recipes);
 }
 

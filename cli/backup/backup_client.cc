@@ -202,7 +202,8 @@ void BackupClient::RecordBackup(WallTime restore_point) {
 }
 
 absl::StatusOr<BackupClient::Layout> BackupClient::Adopt(const wire::GetLayoutResponse& response) {
-  Layout layout{.id = ClusterId(response.cluster_id())};
+  Layout layout{.id = ClusterId(response.cluster_id()),
+                .cluster_version = response.cluster_version()};
   if (!cluster_.is_none() && layout.id != cluster_) {
     return backup::WithHint(
         absl::FailedPreconditionError("another cluster answers at these addresses now"),

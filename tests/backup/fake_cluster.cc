@@ -106,7 +106,7 @@ void FakeCluster::Pause(Duration time) {
 }
 
 absl::StatusOr<Cluster::Layout> FakeCluster::GetLayout() {
-  Layout layout{.id = id_};
+  Layout layout{.id = id_, .cluster_version = cluster_version};
   for (const auto& [id, shard] : shards_)
     layout.shards.push_back(shard.machine->applied().descriptor);
   std::ranges::sort(layout.shards, {}, [](const auto& shard) { return shard.slot_range.first; });

@@ -55,7 +55,7 @@ class FakeCluster final : public Cluster {
   // The stamps of a shard's entries are this far ahead of that clock.
   std::map<ShardId, Duration> skews;
   kv::Elapsed elapsed;           // of each entry
-  uint32_t cluster_version = 3;  // as ProbeShard reports it
+  uint32_t cluster_version = 3;  // only reported; the shards accept everything
   // Runs at each ProbeShard, and may fail it.
   std::function<absl::Status()> on_probe = [] { return absl::OkStatus(); };
 

@@ -284,6 +284,23 @@ TEST_F(BackupOfTxns, APointNotesDatabasesIndependentlyOfTransactions) {
   }
 }
 
+TEST_F(BackupOfTxns, KeysThatAnOlderClusterCannotStoreAreRefusedBeforeItIsTouched) {
+  cluster_.cluster_version = 4;
+  const auto back_up_after = [&](kv::redis::Words words, uint32_t database) {
+    cluster_.Do(cluster_.OwnerOf(sharding::SlotOf("k")), kv::redis::Call{{std::move(words)}}, {},
+                database);
+    Create();
+    return Load().points().back().time;
+  };
+  FakeCluster older(ClusterId(12));
+  EXPECT_TRUE(
+      absl::IsFailedPrecondition(RestoreInto(older, back_up_after({"rpush", "k", "v"}, 0))));
+  const WallTime only_strings = back_up_after({"set", "k", "v"}, 0);
+  EXPECT_TRUE(absl::IsFailedPrecondition(RestoreInto(older, back_up_after({"set", "k", "w"}, 1))));
+  EXPECT_EQ(RestoreInto(older, only_strings), absl::OkStatus());
+  EXPECT_EQ(older.Keys()["k"], "v");
+}
+
 TEST_F(BackupOfTxns, WhatAnOlderReleaseHasArchivedIsRestoredOnlyAtItsPoints) {
   Create();
   ScriptedCommit(cluster_, AppendToAll("a")).StepUntilDone();

@@ -98,6 +98,7 @@ class BackupService final : public RpcService {
       shard.set_last_slot(descriptor.slot_range.last.value);
       shard.set_leader_node_id(route.leader.value());
     }
+    response.set_cluster_version(node_.cluster_version());
     const node::NodeStatus status = node_.Status();
     for (const sharding::NodeRecord& record : status.metadata.nodes) {
       (*response.mutable_client_addresses())[record.node.value()] = record.client_address;
