@@ -265,9 +265,16 @@ void Gateway::EnforceSizeLimits(ClientAnswer& answer, AnswerSink& sink) const {
   // Replacing an answer this small with an error would save nothing.
   constexpr size_t kSmall = 256;
   answer.bytes = EstimateBytes(answer);
-  if (answer.bytes > options_.max_answer_bytes) {
+  size_t counted = answer.bytes;
+  // Redis replies have a limit of their own, which the shard checks before it writes. A lower one
+  // here would lose the values that the commands have removed.
+  if (counted > options_.max_answer_bytes && answer.context.kind == kKindOf<kv::redis::Call> &&
+      !HadNoEffect(answer)) {
+    counted = options_.max_answer_bytes;
+  }
+  if (counted > options_.max_answer_bytes) {
     Replace(answer, TooLarge(answer.bytes, options_.max_answer_bytes));
-  } else if (answer.bytes > std::max(kSmall, sink.account().room()) &&
+  } else if (counted > std::max(kSmall, sink.account().room()) &&
              (HadNoEffect(answer) || IsReadInWrite(answer, sink))) {
     // An unknown outcome makes the caller retry in its session, which has stored the answer.
     Replace(answer, node::Overloaded("too many bytes of answers wait to be read"),

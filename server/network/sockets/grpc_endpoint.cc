@@ -101,7 +101,9 @@ class GrpcEndpointImpl : public GrpcEndpoint {
     grpc::ServerBuilder builder;
     const int max_message_bytes = static_cast<int>(options.max_message_bytes);
     builder.SetMaxReceiveMessageSize(max_message_bytes);
-    builder.SetMaxSendMessageSize(max_message_bytes);
+    // The answer to a write that has taken effect may exceed a lowered limit.
+    constexpr int kAcceptedByClients = 16 << 20;
+    builder.SetMaxSendMessageSize(std::max(max_message_bytes, kAcceptedByClients));
     RefuseCompression(builder);
     SetQuota(builder, watch_->budget());
     builder.AddChannelArgument(GRPC_ARG_SERVER_HANDSHAKE_TIMEOUT_MS,

@@ -4,8 +4,11 @@ import pathlib
 import ssl
 from collections.abc import Callable
 
+import pytest
+
 from chaos.clusters.grpc_cluster import GrpcCluster
 from chaos.clusters.processes import wait_until
+from chaos.clusters.python_api import api
 from resp import Wire, add_redis_ports, encode
 from shell import Shell
 
@@ -86,6 +89,24 @@ def test_a_pipeline_that_is_sent_whole_is_served_or_ended_with_an_error(
         pass
     assert reply.startswith(b"-ERR the pipeline is too long")
     assert wire.read() == b""
+
+
+@pytest.mark.parametrize("by_grpc", [False, True])
+def test_a_lowered_message_size_loses_no_popped_elements(
+        make_cluster: MakeCluster, by_grpc: bool) -> None:
+    cluster = make_cluster(1, ["--max-message-size=6MiB", "--request.max-answer-size=24MiB"])
+    (node,), (port,) = cluster.nodes, add_redis_ports(cluster)
+    cluster.start()
+    wire, value = Wire(port), b"v" * 1_000_000
+    for _ in range(7):
+        assert wire("rpush", "q", value).startswith(b":")
+    if by_grpc:
+        call = {"commands": [{"words": [b"lpop", b"q", b"7"]}]}
+        request = api.kv.PipelineRequest(operations=[{"id": 1, "redis_write": call}])
+        reply = next(node.kv.Pipeline(iter([request]), 30)).SerializeToString()
+    else:
+        reply = wire("lpop", "q", 7)
+    assert (reply.count(value), wire("llen", "q")) == (7, b":0\r\n")
 
 
 def test_pipelined_pops_on_many_slots_all_get_their_elements(make_cluster: MakeCluster) -> None:
