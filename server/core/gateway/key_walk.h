@@ -29,6 +29,8 @@ class KeyWalk : private SlotFanOut {
   void OnReply(node::ReadReply reply);
   // Goes on after a page, or ends the walk with an error.
   void Continue(const node::Error& error = {}) { OnAnswered(error); }
+  // After OnDone with an error, repeats the read that has failed and goes on from there.
+  void Resume() { Run(); }
   const WalkPosition& position() const { return position_; }
 
  private:

@@ -32,10 +32,11 @@ Duration WorkOfRead(const node::ReadReply& reply, MonoTime sent, MonoTime now) {
 // figure freshest, and one costly user hardly delays the cheap ones.
 void StorageMeter::BeginRound() {
   std::map<std::string, Pace> before = std::exchange(paces_, {});
+  unreadable_.clear();
   double shares = 0;
   for (const auto& [user, account] : guard_.policy().accounts) {
     if (account.limits.stored_bytes == 0) continue;
-    const Pace& pace = paces_[user] = before[user];
+    const Pace& pace = paces_[user] = std::move(before[user]);
     shares += std::sqrt(pace.cost);
   }
   const MonoTime now = guard_.clock().Now();
@@ -52,7 +53,7 @@ void StorageMeter::BeginNextUser() {
     executor_.PostAt(guard_.clock().Now() + std::chrono::seconds(1), [this] { BeginRound(); });
     return;
   }
-  bytes_ = 0;
+  bytes_.clear();
   work_ = {};
   ranges_.clear();
   const Account& account = *guard_.policy().Find(due_.back());
@@ -66,15 +67,15 @@ void StorageMeter::BeginNextUser() {
 void StorageMeter::EndUser() {
   Pace& pace = paces_.at(due_.back());
   const double walk = AsSeconds(work_);
-  pace = {
-      .measured = guard_.clock().Now(), .last_walk = walk, .cost = std::min(walk, pace.last_walk)};
+  pace.measured = guard_.clock().Now();
+  pace.cost = std::min(walk, std::exchange(pace.last_walk, walk));
   due_.pop_back();
   BeginNextUser();
 }
 
 void StorageMeter::BeginNextRange() {
   if (ranges_.empty()) {
-    guard_.QuotaOf(due_.back()).SetStoredBytes(bytes_);
+    Publish();
     return EndUser();
   }
   const auto [database, range] = std::move(ranges_.back());
@@ -84,7 +85,27 @@ void StorageMeter::BeginNextRange() {
        WalkPosition(1));
 }
 
+// An unreadable shard counts with its last figure.
+void StorageMeter::Publish() {
+  BytesByShard& known = paces_.at(due_.back()).bytes;
+  std::erase_if(known, [this](const auto& one) { return FindUnreadable(one.first) == nullptr; });
+  known.merge(bytes_);
+  uint64_t total = 0;
+  for (const auto& [slot, bytes] : known) total += bytes;
+  guard_.QuotaOf(due_.back()).SetStoredBytes(total);
+}
+
+const sharding::SlotRange* StorageMeter::FindUnreadable(sharding::Slot slot) const {
+  const auto found = std::ranges::find_if(
+      unreadable_, [slot](const sharding::SlotRange& slots) { return slots.Contains(slot); });
+  return found == unreadable_.end() ? nullptr : &*found;
+}
+
 void StorageMeter::Read(kv::ScanPage page) {
+  // Otherwise each range of each user would wait for the timeout.
+  if (const sharding::SlotRange* const skipped = FindUnreadable(position().back().slots.first)) {
+    return executor_.Post([this, slots = *skipped] { OnReply({.result = {.slot_range = slots}}); });
+  }
   const node::RequestContext context =
       node::NodeRequestUntil(guard_.clock().Now() + std::chrono::seconds(10));
   node_.Read({.context = context,
@@ -97,15 +118,19 @@ void StorageMeter::Read(kv::ScanPage page) {
 }
 
 void StorageMeter::OnPage(kv::ReadResult page) {
-  bytes_ += page.count;
+  if (page.count > 0) bytes_[page.slot_range->first] += page.count;
   Continue();
 }
 
 void StorageMeter::OnDone(const node::Error& error) {
-  // After an error the user keeps the last figure. A database that the cluster's version lacks is
-  // empty.
-  if (!error.ok() && error.code != absl::StatusCode::kUnimplemented) return EndUser();
-  BeginNextRange();
+  // A database that the cluster's version lacks is empty.
+  if (error.ok() || error.code == absl::StatusCode::kUnimplemented) return BeginNextRange();
+  for (const auto& [shard, route] : node_.ShardMap()) {
+    if (!shard.slot_range.Contains(position().back().slots.first)) continue;
+    unreadable_.push_back(shard.slot_range);
+    return executor_.Post([this] { Resume(); });
+  }
+  EndUser();
 }
 
 }  // namespace flotilla::server

@@ -25,18 +25,24 @@ class StorageMeter final : private KeyWalk {
   void Start() { BeginRound(); }
 
  private:
+  using BytesByShard = std::map<sharding::Slot, uint64_t>;  // by first slot, without empty shards
+
   // The times are in seconds.
   struct Pace {
     MonoTime measured;
     double last_walk = 0;
     // The shorter of the last two walks, so that one stall does not suspend the quota for long.
     double cost = 0;
+    BytesByShard bytes;
   };
 
   void BeginRound();
   void EndUser();
   void BeginNextUser();
   void BeginNextRange();
+  void Publish();
+  // Returns null unless a read of the slot's shard has failed in this round.
+  const sharding::SlotRange* FindUnreadable(sharding::Slot slot) const;
 
   void Read(kv::ScanPage page) override;
   void OnPage(kv::ReadResult page) override;
@@ -50,7 +56,8 @@ class StorageMeter final : private KeyWalk {
   // That user's ranges that are still to be walked, each with its database.
   std::vector<std::pair<uint32_t, KeySet::Range>> ranges_;
   uint32_t database_ = 0;  // of the current walk
-  uint64_t bytes_ = 0;
+  BytesByShard bytes_;
+  std::vector<sharding::SlotRange> unreadable_;
   Duration work_{0};
 };
 

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "flotilla/internal/v1/access_policy.pb.h"
+#include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "server/core/access/policy_changes.h"
 #include "tests/server/fake_node.h"
@@ -90,6 +91,33 @@ TEST_F(StorageMeterTest, TheWayToADistantNodeIsNoWork) {
   read_time_ = std::chrono::milliseconds(100);
   world_.RunFor(std::chrono::seconds(22));
   EXPECT_GT(reads_["ada"], 18);
+}
+
+TEST_F(StorageMeterTest, AnUnreadableShardKeepsItsFigureWhileTheOthersAreMeasured) {
+  const sharding::SlotRange lower{.last = sharding::Slot{99}};
+  const sharding::SlotRange upper{.first = sharding::Slot{100}};
+  node_.shards = {{{.slot_range = lower}, {}}, {{.slot_range = upper}, {}}};
+  std::optional<uint64_t> in_lower = 5;
+  uint64_t in_upper = 0;
+  node_.on_read = [&](const node::ReadRequest& request, node::ReadDone done) {
+    const bool is_upper = std::get<kv::ScanPage>(request.read.operation).slots == upper;
+    node::ReadReply reply{.result = {.slot_range = is_upper ? upper : lower}};
+    reply.result.count = is_upper ? in_upper : in_lower.value_or(0);
+    if (!is_upper && !in_lower.has_value()) reply = {.error = node::NoLeader()};
+    executor_.PostAt(reply.error.ok() ? clock_.Now() : request.context.deadline,
+                     [reply, then = std::move(done)]() mutable { then(reply); });
+  };
+  const auto refusal = [this] {
+    world_.RunFor(std::chrono::seconds(25));
+    return guard_.QuotaOf("ada").RefuseGrowth().value_or(node::Error()).message;
+  };
+  AddUser("ada", 10);
+  EXPECT_THAT(refusal(), testing::HasSubstr("stores 50 bytes"));
+  in_lower.reset();
+  in_upper = 2;
+  EXPECT_THAT(refusal(), testing::HasSubstr("stores 70 bytes"));
+  in_lower = 0;
+  EXPECT_THAT(refusal(), testing::HasSubstr("stores 20 bytes"));
 }
 
 TEST_F(StorageMeterTest, UsersMayBeRemovedDuringARound) {
