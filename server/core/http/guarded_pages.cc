@@ -29,9 +29,9 @@ GuardedPages GuardPages(Guard& guard, Executor& executor,
                         std::map<std::string, HttpPage> pages,
                         std::map<std::string, GuardedHandler> handlers) {
   return [&guard, &executor, tickets = std::move(tickets), pages = std::move(pages),
-          handlers = std::move(handlers)](HttpRequest request, CallerCredentials credentials,
-                                          const HttpResponder& respond,
-                                          std::function<HttpResponder()> on_quick_login) {
+          handlers = std::move(handlers)](
+             HttpRequest request, CallerCredentials credentials, const HttpResponder& respond,
+             std::function<HttpResponder(const std::string&)> on_quick_login) {
     GuardedHandler handle;
     for (const auto& [prefix, handler] : handlers) {
       if (request.path.starts_with(prefix)) handle = handler;
@@ -54,7 +54,8 @@ GuardedPages GuardPages(Guard& guard, Executor& executor,
       const auto has_waited = std::make_shared<bool>(false);
       auth->Identify([auth, handle, request = std::move(request), respond, has_waited,
                       on_quick_login = std::move(on_quick_login)]() mutable {
-        HttpResponder to = *has_waited || on_quick_login == nullptr ? respond : on_quick_login();
+        HttpResponder to =
+            *has_waited || on_quick_login == nullptr ? respond : on_quick_login(auth->user());
         if (to != nullptr) handle(std::move(request), auth, std::move(to));
       });
       *has_waited = true;

@@ -20,8 +20,9 @@ using GuardedHandler =
 // An HttpHandler with one more argument, which may be null. It runs on the executor unless the
 // login had to wait, and returns the responder to use from then on, or null if it has refused the
 // request.
-using GuardedPages = std::function<void(HttpRequest, CallerCredentials, HttpResponder,
-                                        std::function<HttpResponder()> on_quick_login)>;
+using GuardedPages =
+    std::function<void(HttpRequest, CallerCredentials, HttpResponder,
+                       std::function<HttpResponder(const std::string& user)> on_quick_login)>;
 
 // While access control is off, `pages` are served even if the executor hangs. `handlers` are keyed
 // by the beginning of their paths.

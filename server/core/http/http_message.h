@@ -34,6 +34,7 @@ struct HttpReply {
   // responder's next reply as the next part of the body. The last part lacks the function. The
   // endpoint drops it when the caller has gone.
   std::function<void()> ask_for_more;
+  std::string user;  // whose share of the streams such a body takes
 };
 
 // Why the server gives up on a request and its connection.

@@ -58,19 +58,31 @@ class Seats {
   const std::shared_ptr<void> seat_ = std::make_shared<char>();
 };
 
+// The same number of seats for each host or user. Only one thread may take them.
+class SeatsByName {
+ public:
+  explicit SeatsByName(long each) : each_(each) {}
+
+  HttpResponder Take(const std::string& name, bool is_write, const HttpResponder& respond) {
+    if (!seats_.contains(name))
+      std::erase_if(seats_, [](const auto& one) { return one.second.is_unused(); });
+    return seats_.try_emplace(name, each_).first->second.Take(is_write, respond);
+  }
+
+ private:
+  const long each_;
+  std::map<std::string, Seats> seats_;
+};
+
 // Seats for requests whose password may have to wait for its check. One host cannot take them all,
 // and with the streams they leave some of the port's connections free.
 class LoginSeats {
  public:
   explicit LoginSeats(size_t connections)
-      : per_host_(std::max(kLeastPerHost, static_cast<long>(connections / 4))),
-        all_(per_host_ * 3 / 2) {}
+      : per_host_(std::max(kLeastPerHost, static_cast<long>(connections / 4))) {}
 
   HttpResponder Take(const std::string& host, bool is_write, const HttpResponder& respond) {
-    if (!by_host_.contains(host))
-      std::erase_if(by_host_, [](const auto& one) { return one.second.is_unused(); });
-    const HttpResponder seated =
-        by_host_.try_emplace(host, per_host_).first->second.Take(is_write, respond);
+    const HttpResponder seated = by_host_.Take(host, is_write, respond);
     return seated == nullptr ? nullptr : all_.Take(is_write, seated);
   }
 
@@ -78,8 +90,8 @@ class LoginSeats {
   static constexpr long kLeastPerHost = 48;
 
   const long per_host_;
-  const Seats all_;
-  std::map<std::string, Seats> by_host_;
+  const Seats all_{per_host_ * 3 / 2};
+  SeatsByName by_host_{per_host_};
 };
 
 // `reserve` may be null.
@@ -120,16 +132,29 @@ class Routes {
     }
     const bool is_write = !request.only_reads();
     if (credentials.user.empty() || guard_.is_open()) {
-      if (HttpResponder seated = seats->Take(is_write, finish))
-        guarded_(std::move(request), std::move(credentials), std::move(seated), nullptr);
+      if (const HttpResponder seated = seats->Take(is_write, finish)) {
+        guarded_(std::move(request), std::move(credentials), seated,
+                 [this, seats, is_write, seated](const std::string& user) {
+                   return TakeSeatOfUser(seats, user, is_write, seated);
+                 });
+      }
     } else if (HttpResponder seated = login_seats_.Take(credentials.Host(), is_write, finish)) {
       // Logins that have waited keep these seats, because many of them may end at the same moment.
       guarded_(std::move(request), std::move(credentials), std::move(seated),
-               [seats, is_write, finish] { return seats->Take(is_write, finish); });
+               [this, seats, is_write, finish](const std::string& user) {
+                 const HttpResponder own = TakeSeatOfUser(seats, user, is_write, finish);
+                 return own == nullptr ? nullptr : seats->Take(is_write, own);
+               });
     }
   }
 
  private:
+  // Runs on the node's executor, because only there is the user known.
+  HttpResponder TakeSeatOfUser(const Seats* kind, const std::string& user, bool is_write,
+                               const HttpResponder& respond) {
+    return kind == &key_seats_ ? key_seats_by_user_.Take(user, is_write, respond) : respond;
+  }
+
   std::optional<HttpError> RefuseForm(const HttpRequest& request) const {
     const bool is_write = !request.only_reads();
     if (!hosts_.Accepts(request.Header("host"))) {
@@ -212,7 +237,8 @@ class Routes {
   const GuardedPages guarded_;
   LoginSeats login_seats_;
   // Each kind has its own, so that callers of keys keep out neither operators nor scrapers.
-  const Seats key_seats_{48};
+  const Seats key_seats_{60};
+  SeatsByName key_seats_by_user_{48};
   const Seats status_seats_{12};
   const Seats page_seats_{12};
 };

@@ -29,12 +29,12 @@ absl::Status ParseSwitch(const std::string& text, bool& value) {
 }
 
 absl::StatusOr<uint64_t> ParseMillis(const std::string& text) {
-  // A Duration ends after 292 years, and a time to live may be longer.
+  // A Duration has no unit for days and ends after 292 years, but a time to live may be longer.
   constexpr int64_t kYearMs = int64_t{365} * 86'400'000;
-  constexpr Unit kUnits[] = {{"h", 3'600'000}, {"m", 60'000}, {"s", 1'000}, {"ms", 1}};
-  if (const int64_t millis = ParseQuantity(text, kUnits).value_or(0); millis > kYearMs) {
-    return static_cast<uint64_t>(millis);
-  }
+  constexpr Unit kUnits[] = {
+      {"d", 86'400'000}, {"h", 3'600'000}, {"m", 60'000}, {"s", 1'000}, {"ms", 1}};
+  const int64_t millis = ParseQuantity(text, kUnits).value_or(0);
+  if (millis > (text.ends_with('d') ? 0 : kYearMs)) return static_cast<uint64_t>(millis);
   Duration time{0};
   FLOTILLA_RETURN_IF_ERROR(ParseValue(text, &time));
   if (time <= Duration(0)) return absl::InvalidArgumentError("it must be more than 0");

@@ -68,6 +68,7 @@ struct WatchStreams::Stream {
   std::unique_ptr<Watch> watch;
   HttpResponder respond;
   EventOptions options;
+  std::string user;
   bool has_begun = false;
   std::weak_ptr<Reader> reader;  // once it has begun
 };
@@ -87,7 +88,8 @@ void WatchStreams::Open(const HttpRequest& request, const std::shared_ptr<AuthCo
   streams_[++last_id_] = std::make_unique<Stream>(
       Stream{.watch = hub_.Open(WatchRequestOf(*asked), auth, nullptr, GrowthInJson),
              .respond = std::move(respond),
-             .options = {.keys_only = asked->keys_only}});
+             .options = {.keys_only = asked->keys_only},
+             .user = auth->user()});
   Pull(last_id_);
 }
 
@@ -111,11 +113,12 @@ void WatchStreams::Send(uint64_t id, v1::WatchResponse& response) {
   stream.options.was_synced = response.synced();
   // The responder's wrappers copy the function.
   const auto shared = std::make_shared<const v1::WatchResponse>(std::move(response));
-  stream.respond([reader = std::move(reader), shared, options] {
+  stream.respond([reader = std::move(reader), shared, options, user = stream.user] {
     HttpReply part{.body = FormatEvents(*shared, options), .content_type = "text/event-stream"};
     // Keeps nginx from collecting the events in its buffer.
     part.headers["X-Accel-Buffering"] = "no";
     part.ask_for_more = [reader] { reader->AskForMore(); };
+    part.user = user;
     return part;
   });
 }

@@ -180,7 +180,7 @@ class Endpoint : public HttpEndpoint {
       if (connections_.at(id).is_stream()) {
         parts_.emplace_back(id, std::move(make_reply));
       } else {
-        Answer(connections_.at(id), make_reply());
+        Answer(id, make_reply());
       }
     }
     for (Descriptor& socket : arrived) {
@@ -189,17 +189,32 @@ class Endpoint : public HttpEndpoint {
     }
   }
 
-  void Answer(HttpConnection& connection, HttpReply reply) {
-    const size_t max_streams = max_connections_ / 2;
-    const auto is_stream = [](const auto& one) { return one.second.is_stream(); };
-    if (reply.ask_for_more != nullptr && connection.stage() == HttpStage::kWaiting &&
-        std::cmp_greater_equal(std::ranges::count_if(connections_, is_stream), max_streams)) {
-      return connection.Refuse({429,
-                                absl::StrCat("the HTTP port of this node has its maximum of ",
-                                             max_streams, " open streams"),
-                                "QUOTA_EXCEEDED"});
+  void Answer(uint64_t id, HttpReply reply) {
+    HttpConnection& connection = connections_.at(id);
+    if (reply.ask_for_more != nullptr && connection.stage() == HttpStage::kWaiting) {
+      if (const auto refusal = AdmitStream(id, reply.user)) return connection.Refuse(*refusal);
     }
     connection.Reply(std::move(reply), MayKeepAlive());
+  }
+
+  // One user's streams may take half of the connections, and a sixteenth remains for the others.
+  std::optional<HttpRefusal> AdmitStream(uint64_t id, const std::string& user) {
+    std::erase_if(stream_users_, [this](const auto& one) {
+      return !connections_.contains(one.first) || !connections_.at(one.first).is_stream();
+    });
+    const auto own =
+        std::ranges::count_if(stream_users_, [&](const auto& one) { return one.second == user; });
+    const bool has_share = std::cmp_less(own, max_connections_ / 2);
+    const size_t limit = has_share ? max_connections_ * 9 / 16 : max_connections_ / 2;
+    if (stream_users_.size() >= limit) {
+      return HttpRefusal{
+          429,
+          absl::StrCat("the HTTP port of this node has its maximum of ", limit, " open streams",
+                       has_share || user.empty() ? "" : " for one user"),
+          "QUOTA_EXCEEDED"};
+    }
+    stream_users_[id] = user;
+    return std::nullopt;
   }
 
   void SendParts() {
@@ -240,6 +255,7 @@ class Endpoint : public HttpEndpoint {
   HttpHandler others_;
   std::map<uint64_t, HttpConnection> connections_;
   std::deque<std::pair<uint64_t, std::function<HttpReply()>>> parts_;  // of streams, not yet made
+  std::map<uint64_t, std::string> stream_users_;  // by connection, which may have ended
   uint64_t last_id_ = 0;
   std::thread thread_;
 

@@ -220,3 +220,16 @@ def test_users_log_in_over_tls_and_a_revocation_ends_their_stream(
     assert call(node, "GET", "/v1/keys/shop/a", None, ada, tls).status == 403
     web.as_root(node, "put", "shop/a", "2")
     assert events.last_error() == "PERMISSION_DENIED"
+
+
+def test_the_streams_of_one_user_leave_room_for_others(make_cluster: MakeCluster) -> None:
+    cluster = make_cluster(1, [*ONE_SHARD, "--http.keys", "--access.max-age=10s"])
+    node = cluster.nodes[0]
+    node.wrapper = ["prlimit", "--nofile=1024"]
+    cluster.start()
+    web.add_users(node)
+    streams: list[Events] = []
+    for user, share in ((web.basic("ada", web.ADA_PASSWORD), 32),
+                        (web.basic("root", web.ROOT_PASSWORD), 4)):
+        streams += [Events(node, "/v1/watch/shop/k", user).synced() for _ in range(share)]
+        assert call(node, "GET", "/v1/watch/shop/k", None, user).status == 429

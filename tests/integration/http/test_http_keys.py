@@ -45,7 +45,7 @@ def node(nodes: list[Node]) -> Node:
 
 def test_a_put_can_keep_the_ttl(node: Node) -> None:
     path = "/v1/keys/keeps"
-    old = {"If-Match": call(node, "PUT", f"{path}?ttl=1h", b"1").headers["ETag"]}
+    old = {"If-Match": call(node, "PUT", f"{path}?ttl=1d", b"1").headers["ETag"]}
     expiry = call(node, "GET", path).json["expire_time_ms"]
     new = {"If-Match": call(node, "PUT", f"{path}?ttl=keep", b"2").headers["ETag"]}
     assert call(node, "PUT", f"{path}?ttl=keep", b"3", new).status == 200
@@ -300,6 +300,31 @@ def test_waiting_requests_are_bounded_and_leave_room_for_probes(make_cluster: Ma
     failures = [put.result().failure for put in puts]
     assert failures.count((504, "DEADLINE_EXCEEDED", "NOT_APPLIED")) == 48
     assert call(node, "GET", "/v1/keys?timeout=100ms").failure == (504, "DEADLINE_EXCEEDED", None)
+
+
+@pytest.mark.parametrize("by_token", [False, True])
+def test_the_waiting_requests_of_one_user_leave_room_for_others(
+        make_cluster: MakeCluster, by_token: bool) -> None:
+    node, *others = make_cluster(flags=["--http.keys", "--access.max-age=1m"]).start().nodes
+    add_users(node)
+    ada, root = basic("ada", ADA_PASSWORD), basic("root", ROOT_PASSWORD)
+    if by_token:
+        secret = as_root(node, "user", "token", "create", "ada").split()[0]
+        ada = {"Authorization": f"Bearer {secret}"}
+    stale = "/v1/keys/shop/none?consistency=stale"
+    wait_until(lambda: all(call(node, "GET", stale, None, user).status == 404
+                           for user in (ada, root)), "the node knows both logins")
+    for other in others:
+        other.kill()
+    wait_until(lambda: not any(shard["leader_node_id"] for shard in call(
+        node, "GET", "/v1/cluster", None, root).json["shards"]), "it has no leader")
+    with concurrent.futures.ThreadPoolExecutor(49) as pool:
+        puts = [pool.submit(call, node, "PUT", "/v1/keys/shop/a?timeout=20s", b"v", ada)
+                for _ in range(49)]
+        assert next(concurrent.futures.as_completed(puts)).result().failure[1] == "OVERLOADED"
+        status = call(node, "GET", stale, None, root).status
+        node.kill()
+    assert status == 404
 
 
 def test_users_have_their_rights_and_limits(make_cluster: MakeCluster) -> None:

@@ -51,6 +51,7 @@ TEST(KeyRequest, AnEmptyKeyIsNoListing) {
 
 TEST(KeyRequest, ATimeIsRoundedUpToMilliseconds) {
   EXPECT_EQ(Parse("PUT /v1/keys/a?ttl=1.5s")->ttl_ms, 1500U);
+  EXPECT_EQ(Parse("PUT /v1/keys/a?ttl=0.5d")->ttl_ms, 43'200'000U);
   EXPECT_EQ(Parse("PUT /v1/keys/a?ttl=1us")->ttl_ms, 1U);
   EXPECT_EQ(Parse("GET /v1/keys/a?timeout=2000h")->timeout_ms, UINT32_MAX);
 }
