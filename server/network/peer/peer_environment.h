@@ -40,10 +40,17 @@ struct PeerOptions {
 class PeerPulse {
  public:
   void Beat() { ++beats_; }
+  // An answer also shows that this node's messages arrive.
+  void Answer() {
+    ++beats_;
+    ++answers_;
+  }
   uint64_t beats() const { return beats_; }
+  uint64_t answers() const { return answers_; }
 
  private:
   uint64_t beats_ = 0;
+  uint64_t answers_ = 0;
 };
 
 struct PeerEnvironment {

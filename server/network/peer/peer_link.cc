@@ -26,6 +26,9 @@ constexpr int kUnansweredTurnsMax = 20 * kTurnsPerSilence;
 // two wait this long. That still leaves their probes kLeastUnansweredTurns.
 constexpr int kSilentTurnsBeforeAllAsk = kSilentTurnsMax - kLeastUnansweredTurns - 1;
 constexpr int kTurnsBetweenQuestions = 4 * kTurnsPerSilence;
+// A firewall may block all connections to the peer, and none of those that the peer has dialled.
+// All links probe during the second half of this time, so that one lost packet does not decide.
+constexpr int kTurnsWithoutAnswerMax = 6 * kTurnsPerSilence;
 
 }  // namespace
 
@@ -99,15 +102,23 @@ void PeerLink::Watch() {
   if (stream_ == nullptr) return;
   const uint64_t beats = pulse_->beats();
   silent_turns_ = beats == std::exchange(beats_, beats) ? silent_turns_ + 1 : 0;
+  const uint64_t answers = pulse_->answers();
+  turns_without_answer_ =
+      answers == std::exchange(answers_, answers) ? turns_without_answer_ + 1 : 0;
   const uint64_t question = stream_->OpenQuestion();
   const bool unanswered = question != 0 && question == std::exchange(question_, question);
   unanswered_turns_ = unanswered ? unanswered_turns_ + 1 : 0;
   if (silent_turns_ >= kSilentTurnsMax && unanswered_turns_ >= kLeastUnansweredTurns) {
     return GiveUp("it has stopped responding");
   }
+  if (turns_without_answer_ >= kTurnsWithoutAnswerMax &&
+      unanswered_turns_ >= kLeastUnansweredTurns) {
+    return GiveUp("it sends, but answers on no connection from this node");
+  }
   if (unanswered_turns_ >= kUnansweredTurnsMax) return GiveUp("the connection is dead");
   const int asks_after = channel_ == node::PeerChannel::kUrgent ? 1 : kSilentTurnsBeforeAllAsk;
-  if (silent_turns_ >= asks_after || ++turns_since_question_ >= kTurnsBetweenQuestions) {
+  if (silent_turns_ >= asks_after || turns_without_answer_ >= kTurnsWithoutAnswerMax / 2 ||
+      ++turns_since_question_ >= kTurnsBetweenQuestions) {
     turns_since_question_ = 0;
     stream_->Ask();
   }
@@ -157,10 +168,14 @@ void PeerLink::ReportLost() {
 // Once per reason, not once per attempt.
 void PeerLink::LogChange(const absl::Status& why) {
   const std::string complaint = ExplainConnectError(StdView(why.message()));
-  if (channel_ != node::PeerChannel::kUrgent || complaint == last_complaint_) return;
+  // All links fail to connect for the same reason, but each can break alone.
+  if ((channel_ != node::PeerChannel::kUrgent && !up_) || complaint == last_complaint_) return;
   last_complaint_ = complaint;
   environment_.logger.Warning(up_ ? "peer_connection_broke" : "peer_unreachable",
-                              {{"peer", peer_}, {"address", address_}, {"why", complaint}});
+                              {{"peer", peer_},
+                               {"address", address_},
+                               {"channel", ToString(channel_)},
+                               {"why", complaint}});
 }
 
 void PeerLink::RedialLater() {

@@ -69,6 +69,8 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
   const std::shared_ptr<PeerPulse> pulse_;
   uint64_t beats_ = 0;
   int silent_turns_ = 0;
+  uint64_t answers_ = 0;
+  int turns_without_answer_ = 0;  // on any link to the peer
   uint64_t question_ = 0;
   int unanswered_turns_ = 0;
   int turns_since_question_ = 0;

@@ -68,7 +68,7 @@ class Stream : public PeerStream, public std::enable_shared_from_this<Stream> {
   void OnRead(bool ok) {
     reading_ = false;
     if (!ok) return Break();
-    pulse_->Beat();
+    pulse_->Answer();
     if (std::exchange(up_, true)) {
       queue_.OnAnswer(response_.received_bytes(), environment_.clock.Now());
     } else {

@@ -1,9 +1,11 @@
 """A node behind a slow line is slow, not dead; one whose line is cut is found out at once."""
 
+import contextlib
 import re
 import threading
 import time
 
+import grpc
 import pytest
 
 from chaos.clusters import network_cluster
@@ -129,3 +131,27 @@ def test_a_cut_line_is_noticed_although_a_write_waits_for_the_socket(cluster):
                        if node.node_id == lost.number)
 
     wait_until(is_given_up, "it is given up", 10)
+
+
+def test_a_firewall_that_blocks_one_direction_is_relayed_around(cluster: GrpcCluster) -> None:
+    leader, blocked = cluster.nodes[0], cluster.nodes[2]
+    lead_from(cluster, leader)
+    connects(cluster)
+    before = len(leader.log_events())
+
+    def logged(event: str, field: str) -> set[object]:
+        return {line.get(field) for line in leader.log_events()[before:] if line["event"] == event}
+
+    run(*blocked.wrapper, "nft", "add table ip wall;",
+        "add chain ip wall input { type filter hook input priority 0; };",
+        f"add rule ip wall input ip saddr {leader.host} tcp dport {blocked.peer_port} drop")
+
+    # These requests keep arriving, so the blocked node is never silent.
+    def is_relayed() -> bool:
+        with contextlib.suppress(grpc.RpcError):
+            blocked.kv.Get(api.kv.GetRequest(key=b"k"), timeout=0.1)
+        return blocked.number in logged("peer_relayed", "peer")
+
+    wait_until(is_relayed, "a third node relays", 8)
+    wait_until(lambda: logged("peer_connection_broke", "channel") == {"urgent", "append", "bulk"},
+               "each broken connection is logged")
