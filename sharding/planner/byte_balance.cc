@@ -1,4 +1,5 @@
 // Bytes: replicas of different sizes change places. Numbers of replicas and of leaders stay.
+#include <algorithm>
 #include <vector>
 
 #include "sharding/planner/fair_share.h"
@@ -21,13 +22,23 @@ std::vector<Parcel> MovableReplicas(const Placement& placement, NodeIndex from, 
   return parcels;
 }
 
+// The halves of a split count as empty until they are measured. A replica that was sent to their
+// node meanwhile would have to move back.
+bool KnowsItsBytes(const Placement& placement, const PlacedNode& node) {
+  return std::ranges::none_of(node.shards, [&](ShardIndex i) {
+    const PlacedShard& shard = placement.shards()[i];
+    return shard.view->sweeping && placement.Margin(shard) >= 0;
+  });
+}
+
 }  // namespace
 
 StepGroup NextByteBalance(const Placement& placement, const PlannerOptions& options) {
   std::vector<Vessel> vessels;
   for (NodeIndex i = 0; i < placement.nodes().size(); ++i) {
     const PlacedNode& node = placement.nodes()[i];
-    if (node.Accepts()) vessels.push_back({i, node.bytes, node.weight});
+    if (node.Accepts() && KnowsItsBytes(placement, node))
+      vessels.push_back({i, node.bytes, node.weight});
   }
   const auto share = [&](NodeIndex node) {
     return WeightedCount{placement.nodes()[node].replicas, placement.nodes()[node].weight};

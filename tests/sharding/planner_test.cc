@@ -486,6 +486,18 @@ TEST(PlannerBalance, ExchangesLargeForSmall) {
   EXPECT_LE(Spread(cluster, &ClusterModel::LeadersOn), 1u);
 }
 
+TEST(PlannerBalance, DoesNotTakeTheHalvesOfASplitForEmpty) {
+  for (uint64_t half = 1; half < 8; ++half) {
+    ClusterModel cluster = Even(6, 8);
+    for (ShardView& shard : cluster.view().shards) shard.bytes = 1000;
+    for (const uint64_t id : {half, half + 1}) {
+      cluster.shard(id).bytes = 0;
+      cluster.shard(id).sweeping = true;
+    }
+    EXPECT_EQ(Texts(MakePlan(cluster.view(), {})), std::vector<std::string>());
+  }
+}
+
 TEST(PlannerBalance, HotShardsGetDifferentLeadersWithoutAnyDataMoving) {
   ClusterModel cluster = Scattered(4, 40);
   for (ShardView& shard : cluster.view().shards) {
