@@ -131,10 +131,11 @@ void AuthContext::Reject(const char* why) {
 
 // The user, password or token may be newer than an unconfirmed policy, so a retry may succeed.
 void AuthContext::RejectUnknown(const char* why) {
-  const bool is_certain = guard_->IsCertain();
-  Reject(is_certain ? why : "the credentials are unknown, and this node cannot confirm its users");
-  if (!refusal_.ok() && !is_certain)
-    RefuseUntilNextCheck(node::NotAuthorized(guard_->CheckCertain()));
+  if (guard_->IsCertain() || !guard_->policy().enabled) return Reject(why);
+  // Each request of the connection comes here again.
+  if (!std::exchange(has_audited_unconfirmed_, true))
+    Reject("the credentials are unknown, and this node cannot confirm its users");
+  RefuseUntilNextCheck(node::NotAuthorized(guard_->CheckCertain()));
 }
 
 void AuthContext::RefuseUntilNextCheck(node::Error why) {

@@ -80,6 +80,7 @@ class AuthContext final : public SessionSeal, public std::enable_shared_from_thi
   WallTime until_ = WallTime::max();
   std::optional<std::string> tried_hash_;
   bool password_is_right_ = false;
+  bool has_audited_unconfirmed_ = false;
   absl::flat_hash_set<std::string> verified_seals_;
 };
 

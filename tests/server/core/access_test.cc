@@ -14,6 +14,7 @@
 #include "server/core/access/secrets.h"
 #include "server/core/gateway/storage_meter.h"
 #include "tests/server/fake_node.h"
+#include "tests/support/event_counter.h"
 
 namespace flotilla::server {
 
@@ -71,7 +72,7 @@ class AccessTest : public testing::Test, public Clock, public Executor {
   }
 
   Duration time_ = seconds(1000);
-  NullLogger audit_;
+  tests::EventCounter audit_;
   DeferredBackgroundPool hashing_;
   Guard guard_{*this, *this, hashing_, audit_, seconds(1)};
   StoredPolicy stored_;
@@ -154,6 +155,18 @@ TEST_F(AccessTest, AnOldPolicyWithAccessControlOffAcceptsNoSession) {
   EXPECT_TRUE(anybody.Unseal(token).ok());
   time_ += seconds(1);
   EXPECT_EQ(anybody.Unseal(token).status().code(), absl::StatusCode::kUnavailable);
+}
+
+TEST_F(AccessTest, UnconfirmedCredentialsAreAuditedOnceUntilTheRefusalIsFinal) {
+  AuthContext stranger(&guard_, {.secret = "unknown"});
+  time_ += seconds(1);
+  for (int i = 0; i < 3; ++i) stranger.Check();
+  EXPECT_EQ(stranger.refusal().reason, node::Reason::kNotReady);
+  EXPECT_EQ(audit_.Count("authentication_failed"), 1);
+  guard_.Confirm(Now());
+  stranger.Check();
+  EXPECT_EQ(stranger.refusal().reason, node::Reason::kUnauthenticated);
+  EXPECT_EQ(audit_.Count("authentication_failed"), 2);
 }
 
 TEST_F(AccessTest, NobodySeesTheStatusUntilTheNodeHasReadTheUsers) {
