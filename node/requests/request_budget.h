@@ -39,8 +39,7 @@ class RequestBudget {
     kUrgent,  // may exceed the budget by a quarter
   };
 
-  RequestBudget(size_t max_requests, size_t max_bytes)
-      : max_requests_(max_requests), max_bytes_(max_bytes) {}
+  RequestBudget(size_t max_requests, size_t max_bytes) : limit_{max_requests, max_bytes} {}
   ~RequestBudget() { FLOTILLA_DCHECK(total_.all == Usage()); }
   RequestBudget(const RequestBudget&) = delete;
   RequestBudget& operator=(const RequestBudget&) = delete;
@@ -87,12 +86,10 @@ class RequestBudget {
   // a permit.
   std::optional<Permit> Take(size_t bytes, Kind kind = Kind::kOrdinary,
                              const std::string& user = {}) {
-    constexpr double kShareOfLocks = 0.5;
-    constexpr double kWithReserve = 1.25;
     Held& own = user.empty() ? anonymous_ : users_[user];
     const bool is_lock = kind == Kind::kLock;
-    if (!HasRoomFor(own.all, total_.all, LimitAt(kind == Kind::kUrgent ? kWithReserve : 1)) ||
-        (is_lock && !HasRoomFor(own.locks, total_.locks, LimitAt(kShareOfLocks)))) {
+    if (!HasRoomFor(own.all, total_.all, kind == Kind::kUrgent ? urgent_limit_ : limit_) ||
+        (is_lock && !HasRoomFor(own.locks, total_.locks, lock_limit_))) {
       return std::nullopt;
     }
     own.Add(bytes, is_lock);
@@ -110,11 +107,12 @@ class RequestBudget {
       return static_cast<uint64_t>(
           std::min(kLargest, std::ceil(share * static_cast<double>(whole))));
     };
-    return {part(max_requests_), part(max_bytes_)};
+    return {part(limit_.count), part(limit_.bytes)};
   }
 
-  const size_t max_requests_;
-  const size_t max_bytes_;
+  const Usage limit_;
+  const Usage urgent_limit_ = LimitAt(1.25);
+  const Usage lock_limit_ = LimitAt(0.5);
   Held total_;
   Held anonymous_;
   std::map<std::string, Held> users_;  // permits point to the entries, which therefore stay
