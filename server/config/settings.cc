@@ -193,9 +193,10 @@ constexpr Setting kSettings[] = {
     Of<&O::insecure>("insecure", "Allow listening on addresses other than loopback without TLS."),
     Of<&O::reflection>("reflection",
                        "Enable gRPC reflection, which describes the API to tools such as grpcurl."),
-    Of<&O::max_connections>("max-connections",
-                            "The maximum number of connections from clients and peers together. "
-                            "Further ones are closed at once."),
+    Of<&O::max_connections>(
+        "max-connections",
+        "The number of connections, including those of peers, for which the "
+        "node has room. It admits up to 128 more, and then refuses new clients."),
 
     Of<&O::tls_dir>("tls.dir",
                     "Enable TLS with ca.crt, node-N.crt and node-N.key from this directory, as "
