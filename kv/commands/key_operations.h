@@ -136,7 +136,8 @@ struct ReadKey {
   static constexpr Tag kTags[] = {{.number = 25, .since = 3}};
   static void Fields(auto& self, auto& codec) { codec(self.key); }
   void ListKeys(KeyVisitor use) const { use({Access::kRead, key}); }
-  bool Grows() const { return true; }
+  // A node with a nearly full disk measures the rows that the session would store.
+  bool Grows() const { return false; }
   void Validate(Validator&) const {}
 };
 

@@ -36,12 +36,10 @@ void TxnBody::ListKeys(KeyVisitor use) const {
   for (const RangeCount& range : ranges) use({Access::kRead, range.from, &range.to});
 }
 
-// A transaction that only reads must work on a nearly full disk, like any other read.
 bool TxnBody::Grows() const {
   if (call.GrowsInTxn()) return true;
   return std::ranges::any_of(operations, [](const SimpleOperation& operation) {
-    return !std::holds_alternative<ReadKey>(operation) &&
-           std::visit([](const auto& one) { return one.Grows(); }, operation);
+    return std::visit([](const auto& one) { return one.Grows(); }, operation);
   });
 }
 

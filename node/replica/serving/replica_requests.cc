@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <functional>
+#include <span>
 #include <utility>
 #include <variant>
 
@@ -16,12 +17,28 @@ namespace {
 // A rewrite of this size always passes, because the key of a delete can be as long.
 constexpr uint64_t kAsSmallAsADelete = 4 << 10;
 
+// Returns Redis commands that read the same values as the gets of both branches.
+std::vector<kv::redis::Call> GetsAmong(std::span<const kv::SimpleOperation> then,
+                                       std::span<const kv::SimpleOperation> otherwise = {}) {
+  kv::redis::Call gets{.is_transaction = true};
+  for (const auto& branch : {then, otherwise}) {
+    for (const kv::SimpleOperation& operation : branch) {
+      if (const auto* read = std::get_if<kv::ReadKey>(&operation))
+        gets.commands.push_back({"get", read->key});
+    }
+  }
+  return kv::redis::RewritesBySlot(gets);
+}
+
 // The coordinator measures the answer of a transaction across shards. One within the shard commits
 // at once, and so must be measured beforehand.
 std::vector<kv::redis::Call> CallsToMeasure(const kv::Operation& operation,
                                             const sharding::SlotRange& owned) {
   if (const auto* call = std::get_if<kv::redis::Call>(&operation))
     return kv::redis::RewritesBySlot(*call);
+  if (const auto* batch = std::get_if<kv::Batch>(&operation)) return GetsAmong(batch->operations);
+  if (const auto* txn = std::get_if<kv::Txn>(&operation))
+    return GetsAmong(txn->then, txn->otherwise);
   const auto* const begin = std::get_if<kv::BeginTxn>(&operation);
   const auto is_owned = [&owned](sharding::SlotRange slots) { return owned.Contains(slots.last); };
   if (begin == nullptr || !std::ranges::all_of(begin->body.Slots(), is_owned)) return {};
@@ -108,8 +125,8 @@ void ReplicaRequests::Write(PendingWrite write, kv::LazyCommand& command) {
   Queue(std::move(write), command);
 }
 
-// On a low disk, a write that sets expiries or reads waits for a look at its keys. A transaction
-// that only reads leaves its session, which would store the answer.
+// On a low disk, a write that sets expiries or reads waits for a look at its keys. A MULTI or a
+// transaction across slots that only reads leaves its session, which would store the answer.
 void ReplicaRequests::AdmitOnLowDisk(PendingWrite write, kv::LazyCommand& command) {
   absl::StatusOr<kv::Command>& decoded = command.Decoded();
   if (decoded.ok() && kv::OnlyReads(decoded->operation)) {
@@ -123,7 +140,11 @@ void ReplicaRequests::AdmitOnLowDisk(PendingWrite write, kv::LazyCommand& comman
   if (decoded.ok())
     calls = CallsToMeasure(decoded->operation, shared_.applied.descriptor.slot_range);
   if (calls.empty()) return Queue(std::move(write), command);
-  MeasureRewrites(std::move(write), std::move(calls), /*bytes=*/0);
+  // The answer to a native get repeats its key.
+  const bool is_native = std::holds_alternative<kv::Batch>(decoded->operation) ||
+                         std::holds_alternative<kv::Txn>(decoded->operation);
+  const uint64_t bytes = is_native ? View(write.request.command).size() : 0;
+  MeasureRewrites(std::move(write), std::move(calls), bytes);
 }
 
 // The calls take turns, so that only one reply is in memory and a hopeless write stops early.

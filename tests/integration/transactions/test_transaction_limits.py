@@ -120,6 +120,7 @@ def test_a_storage_quota_refuses_growth_but_not_deletes_or_reads(guarded: Node) 
     wait_until(lambda: reason_of(hoarder.ask(batch=batch).error) == "QUOTA_EXCEEDED",
                "the storage is measured")
     assert all(hoarder.snapshot_get(*keys)) and len(rows_of(hoarder.snapshot(prefix(b"attic/"))))
+    assert hoarder.txn([], {"get": {"key": keys[0]}}).succeeded
     hoarder.batch(*({"delete": {"key": key}} for key in keys))
     assert hoarder.values(*keys) == [None, None]
 
@@ -133,7 +134,7 @@ def test_a_full_disk_refuses_growth_but_not_deletes_or_reads(
         node.log = tmp_path / "node.log"
         wait_until(node.start().is_ready, "it is ready")
         caller = Caller(node)
-        caller.batch(put(LOW), put(HIGH))
+        caller.batch(put(LOW), put(HIGH), put(b"large", b"v" * 1_000_000))
         wait_until(lambda: (node.data / "RESERVE").stat().st_size == 16 << 20, "it has a reserve")
         take_all_space(disk / "ballast")
         wait_until(lambda: node.has_logged("disk_low") and is_refused(node), "it is full")
@@ -141,6 +142,12 @@ def test_a_full_disk_refuses_growth_but_not_deletes_or_reads(
         assert (reason_of(error), error.outcome) == ("DISK_FULL", api.error.OUTCOME_NOT_APPLIED)
         assert caller.snapshot_get(LOW, HIGH) == [b"v", b"v"]
         assert rows_of(caller.snapshot(prefix(b"shop/"))) == [(HIGH, b"v"), (LOW, b"v")]
+        assert caller.txn([], {"get": {"key": LOW}}).succeeded
+        assert not caller.txn([{"key": LOW, "absent": True}], {"delete": {"key": LOW}},
+                              otherwise=[{"get": {"key": LOW}}]).succeeded
+        # Its session would store more than the reserve can spare.
+        error = refusal(lambda: caller.batch(*[{"get": {"key": b"large"}}] * 4))
+        assert reason_of(error) == "DISK_FULL"
         caller.batch({"delete": {"key": LOW}}, {"delete": {"key": HIGH}})
         assert caller.values(LOW, HIGH) == [None, None]
         wait_until_nothing_is_left([caller])
