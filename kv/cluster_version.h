@@ -44,6 +44,7 @@ inline constexpr uint32_t kVersionWithChannels = 4;
 inline constexpr uint32_t kVersionWithCollections = 4;
 inline constexpr uint32_t kVersionWithDatabases = 4;
 inline constexpr uint32_t kVersionWithRequiredReplies = 4;
+inline constexpr uint32_t kVersionWithDigestBounds = 4;
 
 // Return the lowest version, not below `at_least`, that supports the command or the read. A kind
 // that no release has had needs the newest version. A command is decoded beyond its head only if

@@ -21,6 +21,7 @@
 #include "kv/restore/restoring.h"
 #include "kv/rows/change_log.h"
 #include "kv/rows/entry_budget.h"
+#include "kv/rows/history_rows.h"
 #include "kv/rows/kept_ranges.h"
 #include "kv/rows/lease_cache.h"
 #include "kv/rows/leftovers.h"
@@ -421,6 +422,14 @@ CommandResult KvStateMachine::Run(const CloseSession&, const Context& context) {
 
 CommandResult KvStateMachine::Run(const DigestPage& page, const Context&) {
   page_to_digest_ = page;
+  if (cluster_version_ >= kVersionWithDigestBounds) {
+    // Release 0.3.0 could revive deleted rows. Nothing reads or removes those before the heads of
+    // these queues, so they would make the replicas differ for ever.
+    const uint64_t first_ms = applied_.expiry.first_deadline_ms;
+    page_to_digest_->lower_bounds = {
+        DeadlineRowKey({.due_ms = first_ms == 0 ? UINT64_MAX : first_ms}),
+        DroppedRowKey(applied_.expiry.dropped_begin), ChangeRowKey(applied_.history.floor + 1)};
+  }
   return DigestPageResult{applied_.index}.ToResult();
 }
 

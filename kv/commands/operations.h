@@ -148,6 +148,9 @@ struct Reap {
 struct DigestPage {
   std::string from;    // a row key; empty: the first row
   uint32_t bytes = 0;  // the page's approximate size
+  // The digest ignores the rows that precede one of these keys and are of its kind. This is not in
+  // the log: the state machine fills it in.
+  std::vector<std::string> lower_bounds{};
 
   static constexpr std::string_view kName = "digest_page";
   static constexpr Role kRole = Role::kInternal;

@@ -1,5 +1,6 @@
 #include "kv/rows/digest.h"
 
+#include <algorithm>
 #include <memory>
 
 #include "absl/strings/escaping.h"
@@ -50,6 +51,10 @@ absl::StatusOr<PageDigest> DigestOf(const storage::StateReader& state, const Dig
   const std::unique_ptr<storage::RowIterator> rows = state.NewUncachedIterator();
   for (rows->Seek(page.from); rows->Valid(); rows->Next()) {
     const std::string_view key = rows->key();
+    const auto excludes = [key](std::string_view bound) {
+      return AreOfOneKind(key, bound) && key < bound;
+    };
+    if (std::ranges::any_of(page.lower_bounds, excludes)) continue;
     if (first.empty()) {
       first = key;
     } else if (bytes >= page.bytes || !AreOfOneKind(first, key)) {

@@ -5,7 +5,6 @@
 #include <memory>
 #include <utility>
 
-#include "base/check.h"
 #include "base/coding.h"
 #include "base/fair_share.h"
 #include "base/field_codec.h"
@@ -230,8 +229,8 @@ absl::Status ReadLeasePage(const storage::StateReader& state, const AppliedState
   size_t visited = 0;
   size_t bytes = 0;
   const std::unique_ptr<storage::RowIterator> rows = state.NewIterator();
-  for (rows->Seek(kLeasePrefix + list.from); rows->Valid() && IsLeaseRowKey(rows->key());
-       rows->Next()) {
+  for (rows->SeekWithin(kLeasePrefix + list.from, LeaseRowsEnd());
+       rows->Valid() && IsLeaseRowKey(rows->key()); rows->Next()) {
     if (IsKeyListRowKey(rows->key())) continue;
     if (++visited > kMaxLeasesVisited || bytes >= ListLeases::kMaxBytes || budget.IsSpent()) {
       result.resume_key = rows->key().substr(1);
@@ -325,8 +324,8 @@ absl::StatusOr<uint64_t> EndLease(const CommandScope& scope, const Lease& lease,
   }
   DeleteIndexRow(scope, lease);
   scope.rows.Delete(LeaseRowKey(lease.id));
-  FLOTILLA_CHECK_GT(scope.expiry.leases, uint64_t{0});
-  --scope.expiry.leases;
+  // The count leaves out the leases that release 0.3.0 has revived.
+  if (scope.expiry.leases > 0) --scope.expiry.leases;
   return keys.size();
 }
 

@@ -98,6 +98,26 @@ TEST(Digest, TheRowsAboutTheReplicaCountButForTheSizeEstimate) {
   EXPECT_EQ(with([](AppliedState& applied) { applied.owned_bytes_max = 1000; }), sound);
 }
 
+TEST(Digest, FromVersion4OnARowBeforeTheFirstDeadlineDoesNotCount) {
+  TestShard shard;
+  const auto counts = [&shard](uint64_t due_ms, uint32_t version) {
+    const Command command{.operation = DigestPage{DeadlineRowKey({}), kLargePage}};
+    const raft::Entry entry =
+        shard.MakeEntry({command}, {.majority = MajorityTime(), .cluster_version = version});
+    const DigestPage page = shard.TryApply({entry}).value()[0].page_to_digest.value();
+    tests::MemoryState revived = shard.state();
+    revived.rows()[DeadlineRowKey({due_ms, DataRowKey(0, "gone")})] = "";
+    return DigestOf(revived, page).value() != DigestOf(shard.state(), page).value();
+  };
+  EXPECT_TRUE(counts(1, 3));
+  EXPECT_FALSE(counts(1, 4));
+  shard.UseVersion4();
+  shard.Do(Put{"expiring", "v", 60'000});
+  const uint64_t first_ms = shard.applied().expiry.first_deadline_ms;
+  EXPECT_FALSE(counts(first_ms - 1, 4));
+  EXPECT_TRUE(counts(first_ms, 4));
+}
+
 TEST(Digest, AMalformedAppliedRowIsDataLoss) {
   TestShard shard;
   shard.state().rows()[AppliedRowKey()].pop_back();

@@ -65,6 +65,16 @@ TEST_F(Leases, ALeaseLastsItsTtlFromTheLastRenewalAndNeverReturns) {
   EXPECT_FALSE(shard_.applied().expiry.HasDeadlines());
 }
 
+TEST_F(Leases, ALeaseThatAnEarlierReleaseHasRevivedCanBeRevoked) {
+  const LeaseId lease = Grant();
+  const auto before = shard_.state().rows();
+  shard_.Do(RevokeLease{lease});
+  shard_.state().rows().insert(before.begin(), before.end());
+  shard_.Restart();
+  EXPECT_EQ(Code(RevokeLease{lease}), ResultCode::kOk);
+  EXPECT_EQ(shard_.applied().expiry.leases, 0U);
+}
+
 TEST_F(Leases, ABacklogOfExpiredKeysDoesNotDelayALease) {
   const LeaseId older = Grant();
   shard_.UseVersion4();
