@@ -231,7 +231,7 @@ class Reader {
 
   absl::Status ScanUp(const ScanPage& page, storage::RowIterator& rows) {
     SetBounds(page);
-    for (rows.Seek(begin_); rows.Valid() && rows.key() < end_; rows.Next()) {
+    for (rows.SeekWithin(begin_, end_); rows.Valid() && rows.key() < end_; rows.Next()) {
       if (Full(page) || (shared_end_ != nullptr && UserKey(rows.key()) >= *shared_end_)) {
         result_.resume_key = std::string(UserKey(rows.key()));
         return absl::OkStatus();
