@@ -65,7 +65,7 @@ bool ChangePager::Visit(const Change& change) {
 
 bool ChangePager::Take(Change change) {
   bytes_ += change.ByteSize();
-  if (bytes_ <= kMaxBytes || page_.changes.empty()) {
+  if (bytes_ <= hard_limit_ || page_.changes.empty()) {
     page_.changes.push_back(std::move(change));
     return true;
   }

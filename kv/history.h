@@ -77,8 +77,10 @@ class ChangePager {
   // A response with such a page still fits gRPC's default limit of 4 MiB.
   FLOTILLA_LIMIT(size_t, kMaxBytes, (4 << 20) - (64 << 10), 256);
 
-  // The page ends at the first command that follows `max_bytes` of changes.
-  ChangePager(uint64_t after, size_t max_bytes) : page_{.through = after}, max_bytes_(max_bytes) {}
+  // The page ends at the first command that follows `max_bytes` of changes. It exceeds
+  // `hard_limit` only if it has a single change.
+  ChangePager(uint64_t after, size_t max_bytes, size_t hard_limit = kMaxBytes)
+      : page_{.through = after}, max_bytes_(max_bytes), hard_limit_(hard_limit) {}
 
   // Call Visit for every change in order, and then Take if the change is wanted. Both return false
   // when the page has ended before that change.
@@ -94,6 +96,7 @@ class ChangePager {
 
   ChangePage page_;
   const size_t max_bytes_;
+  const size_t hard_limit_;
   size_t bytes_ = 0;
   size_t visited_bytes_ = 0;
   uint64_t before_change_ = 0;  // page_.through before the last Visit

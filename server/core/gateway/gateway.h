@@ -92,6 +92,7 @@ class Gateway {
   // None until the node has joined a cluster.
   ClusterId cluster();
   Guard* guard() const { return options_.guard; }
+  size_t max_answer_bytes() const { return options_.max_answer_bytes; }
   Clock& clock() { return clock_; }
   RequestMetrics& metrics() { return metrics_; }
   AnswerBudget& budget() { return budget_; }

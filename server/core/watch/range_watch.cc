@@ -56,6 +56,17 @@ bool EndWithCommandOf(uint64_t revision, kv::ChangePage& page) {
   return true;
 }
 
+// Returns whether the page, which follows the revision `after`, had to be shortened.
+bool ShortenToFit(size_t max_bytes, uint64_t after, kv::ChangePage& page) {
+  if (page.changes.size() < 2 || page.ByteSize() <= max_bytes) return false;
+  kv::ChangePager pager(after, max_bytes, /*hard_limit=*/max_bytes);
+  for (kv::Change& change : page.changes) {
+    if (!pager.Visit(change) || !pager.Take(std::move(change))) break;
+  }
+  page = std::move(pager).Finish(page.through);
+  return true;
+}
+
 }  // namespace
 
 RangeWatch::Backlog& RangeWatch::Part::EnsureBacklog() {
@@ -261,6 +272,12 @@ void RangeWatch::ReadFeeds() {
 
 void RangeWatch::Accept(Part& part, Page page) {
   FLOTILLA_CHECK(!part.has_page());
+  // The shard does not know this node's limit on messages. The pages of a listing always fit.
+  if (part.stage != Stage::kListing &&
+      ShortenToFit(context_.gateway.max_answer_bytes(), part.position.revision, page.events)) {
+    page.next_stage = Stage::kCatchingUp;
+    page.fresh_as_of = MonoTime::min();
+  }
   DropListedChanges(page.events.changes, part.listed_through, part.is_inside_command());
   if (page.events.changes.empty()) return Advance(part, page);
   page.bytes = page.events.ByteSize();

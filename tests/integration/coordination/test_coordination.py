@@ -118,6 +118,21 @@ def test_a_command_beyond_4_mib_reaches_a_client_with_default_limits(callers: li
     assert other.watch(**prefix(b"{big}"), cursor=first.cursor).take(len(rest)) == rest
 
 
+def test_responses_fit_a_lowered_message_size(make_cluster: MakeCluster) -> None:
+    flags = [*ONE_SHARD, "--max-message-size=3MiB", "--max-command-size=1MiB",
+             "--max-value-size=900KiB"]
+    caller = Caller(make_cluster(1, flags).start().nodes[0])
+    keys, value = [b"{big}%d" % number for number in range(4)], b"v" * 900_000
+    for key in keys:
+        caller.put(key, value)
+    feed = caller.watch(**prefix(b"{big}"))
+    start = feed.cursor
+    caller.batch({"append": {"key": key, "value": b"+"}} for key in keys)
+    for each in (feed, caller.watch(**prefix(b"{big}"), cursor=start)):
+        assert each.take(4) == [("PUT", key, value + b"+") for key in keys]
+        assert [response.partial for response in each.responses if response.events] == [True, False]
+
+
 def test_bad_requests_are_refused(callers: list[Caller]) -> None:
     caller = callers[0]
     cursor, lease = caller.watch(key=b"a").cursor, caller.grant(b"a")
