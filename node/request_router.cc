@@ -39,12 +39,18 @@ void RequestRouter::Write(WriteRequest request, WriteDone done) {
   NameUser(request, context_.node.cluster_version);
   // The hot path names its shard, may write every key, and so leaves the command as it is.
   const bool unnamed = request.target.shard.is_none();
-  const bool restricted = IsRestricted(request.context, kv::KeyspaceOf(View(request.command)));
+  Authorizer& authorizer = context_.env.authorizer;
+  const uint32_t keyspace = kv::KeyspaceOf(View(request.command));
+  const bool restricted = IsRestricted(authorizer, request.context.principal, keyspace);
   kv::LazyCommand command(View(request.command));
   const bool is_malformed = (unnamed || restricted) && !command.Decoded().ok();
   std::optional<Error> refusal =
       is_malformed ? InvalidRequest(command.Decoded().status()) : Admit(request.target);
-  if (!refusal.has_value() && restricted) refusal = Authorize(request.context, *command.Decoded());
+  if (!refusal.has_value() && restricted) {
+    const absl::Status allowed =
+        PermissionCheck(authorizer, request.context.principal, keyspace).Of(*command.Decoded());
+    if (!allowed.ok()) refusal = NotAuthorized(allowed);
+  }
   if (!refusal.has_value()) refusal = context_.RefuseIfTooNew(View(request.command));
   std::optional<RequestBudget::Permit> permit;
   if (!refusal.has_value()) {
@@ -69,9 +75,7 @@ void RequestRouter::Read(ReadRequest request, ReadDone done) {
   if (context_.env.tracer != nullptr && request.target.forwarded)
     context_.env.tracer->Continue("forwarded_read", request.context, done);
   std::optional<Error> refusal = Admit(request.target);
-  if (!refusal.has_value() && IsRestricted(request.context, request.read.keyspace)) {
-    refusal = Authorize(request.context, request.read);
-  }
+  if (!refusal.has_value()) refusal = RefuseUnauthorized(context_.env.authorizer, request);
   if (!refusal.has_value()) refusal = context_.RefuseIfTooNew(request.read);
   std::optional<RequestBudget::Permit> permit;
   if (!refusal.has_value()) {
@@ -96,20 +100,6 @@ std::optional<Error> RequestRouter::Admit(const Target& target) const {
     return InvalidRequest(absl::InvalidArgumentError("clients cannot access the metadata shard"));
   }
   return std::nullopt;
-}
-
-bool RequestRouter::IsRestricted(const RequestContext& context, uint32_t keyspace) const {
-  return context.principal != kNodePrincipal &&
-         (kv::IsOtherDatabase(keyspace) ||
-          !context_.env.authorizer.AllowsAllKeys(context.principal));
-}
-
-template <typename Request>
-std::optional<Error> RequestRouter::Authorize(const RequestContext& context,
-                                              const Request& request) const {
-  const absl::Status allowed =
-      PermissionCheck(context_.env.authorizer, context.principal, request.keyspace).Of(request);
-  return allowed.ok() ? std::nullopt : std::optional(NotAuthorized(allowed));
 }
 
 // A node's own requests are few, and must get through while clients overload it.
@@ -137,6 +127,9 @@ void RequestRouter::Try(PendingRead read) {
   if (!target.shard.is_none()) return TryAt("", read);
   if (const std::optional<sharding::Slot> slot = kv::AddressedSlotOf(read.request.read)) {
     locator_.NameShardOf(*slot, target);
+    const auto can_ask = [this](NodeId node) { return context_.host.CanAsk(node); };
+    if (read.retry.tries > 0 && !std::ranges::all_of(locator_.OthersWith(target, ""), can_ask))
+      read.retry.last_inconclusive_try = read.retry.tries;
     return TryAt("", read);
   }
   if (auto* page = std::get_if<kv::ScanPage>(&read.request.read.operation)) {

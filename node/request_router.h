@@ -35,9 +35,6 @@ class RequestRouter {
 
  private:
   std::optional<Error> Admit(const Target& target) const;
-  bool IsRestricted(const RequestContext& context, uint32_t keyspace) const;
-  template <typename Request>
-  std::optional<Error> Authorize(const RequestContext& context, const Request& request) const;
   std::optional<RequestBudget::Permit> AcquirePermit(
       const RequestContext& context, size_t bytes,
       RequestBudget::Kind kind = RequestBudget::Kind::kOrdinary);

@@ -8,7 +8,6 @@
 #include "base/check.h"
 #include "base/field_codec.h"
 #include "kv/command.h"
-#include "node/api/errors.h"
 #include "node/requests/permission_check.h"
 
 namespace flotilla::node {
@@ -140,17 +139,11 @@ void LeaseLockQueues::WakeFirst(Queue& queue) {
   Waiter& first = queue.front();
   if (!first.is_parked || first.write.answered()) return;
   Unpark(first);
-  if (Authorize(first).ok()) return Propose(first, /*is_first=*/true);
+  if (!RefuseUnauthorized(authorizer_, first.write.request).has_value())
+    return Propose(first, /*is_first=*/true);
   // Expire refuses the request. Doing that here would recurse once for each such waiter.
   first.until = clock_.Now();
   Park(first);
-}
-
-absl::Status LeaseLockQueues::Authorize(const Waiter& waiter) const {
-  const std::string& user = waiter.write.request.context.principal;
-  if (user == kNodePrincipal || authorizer_.AllowsAllKeys(user)) return absl::OkStatus();
-  const kv::Command command{.operation = waiter.lock};
-  return PermissionCheck(authorizer_, user, command.keyspace).Of(command);
 }
 
 void LeaseLockQueues::Park(Waiter& waiter) {
@@ -168,8 +161,8 @@ void LeaseLockQueues::Unpark(Waiter& waiter) {
 void LeaseLockQueues::EndWait(Queue& queue, Queue::iterator waiter) {
   Unpark(*waiter);
   if (!waiter->write.answered()) {
-    if (const absl::Status allowed = Authorize(*waiter); !allowed.ok())
-      return Remove(queue, waiter, /*is_held=*/false).Answer({.error = NotAuthorized(allowed)});
+    if (const std::optional<Error> denial = RefuseUnauthorized(authorizer_, waiter->write.request))
+      return Remove(queue, waiter, /*is_held=*/false).Answer({.error = *denial});
   }
   PendingWrite write = std::exchange(waiter->write, {});
   WriteReply refusal{.result = WithTimeParked(queue.refusal, waiter->parked_for)};

@@ -85,8 +85,6 @@ class LeaseLockQueues {
   // Returns the waiter's request. The next in line is proposed unless the lock is known to be held.
   PendingWrite Remove(Queue& queue, Queue::iterator waiter, bool is_held);
   void WakeFirst(Queue& queue);
-  // A user may lose a permission while waiting.
-  absl::Status Authorize(const Waiter& waiter) const;
 
   const Clock& clock_;
   Authorizer& authorizer_;

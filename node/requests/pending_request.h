@@ -19,6 +19,8 @@ struct RetryState {
   // does its own routing.
   RetryQueue* queue = nullptr;
   uint32_t tries = 0;  // that were refused
+  // In the search for a snapshot's view: the last try at which a member was down or not serving.
+  uint32_t last_inconclusive_try = 0;
   // From the last refusal: the node to try next, and whether the request reached the wrong shard.
   NodeId hint;
   bool misplaced = false;

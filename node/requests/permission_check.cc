@@ -1,5 +1,8 @@
 #include "node/requests/permission_check.h"
 
+#include "base/bytes.h"
+#include "node/api/errors.h"
+
 namespace flotilla::node {
 
 absl::Status PermissionCheck::Of(const kv::Command& command) {
@@ -33,6 +36,22 @@ void PermissionCheck::Need(const kv::KeyUse& use) {
 
 void PermissionCheck::Need(Action action, const KeyRange& range) {
   if (verdict_.ok()) verdict_ = authorizer_.Authorize(principal_, action, range);
+}
+
+std::optional<Error> RefuseUnauthorized(Authorizer& authorizer, const WriteRequest& write) {
+  const std::string& user = write.context.principal;
+  if (!IsRestricted(authorizer, user, kv::KeyspaceOf(View(write.command)))) return std::nullopt;
+  const absl::StatusOr<kv::Command> command = kv::DecodeCommand(View(write.command));
+  if (!command.ok()) return InvalidRequest(command.status());
+  const absl::Status allowed = PermissionCheck(authorizer, user, command->keyspace).Of(*command);
+  return allowed.ok() ? std::nullopt : std::optional(NotAuthorized(allowed));
+}
+
+std::optional<Error> RefuseUnauthorized(Authorizer& authorizer, const ReadRequest& read) {
+  const std::string& user = read.context.principal;
+  if (!IsRestricted(authorizer, user, read.read.keyspace)) return std::nullopt;
+  const absl::Status allowed = PermissionCheck(authorizer, user, read.read.keyspace).Of(read.read);
+  return allowed.ok() ? std::nullopt : std::optional(NotAuthorized(allowed));
 }
 
 }  // namespace flotilla::node

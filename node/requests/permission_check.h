@@ -2,6 +2,7 @@
 #ifndef FLOTILLA_NODE_REQUESTS_PERMISSION_CHECK_H_
 #define FLOTILLA_NODE_REQUESTS_PERMISSION_CHECK_H_
 
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -11,6 +12,7 @@
 #include "kv/read.h"
 #include "kv/redis/commands.h"
 #include "node/api/authorizer.h"
+#include "node/api/request.h"
 
 namespace flotilla::node {
 
@@ -34,6 +36,17 @@ class PermissionCheck {
   const uint32_t keyspace_;
   absl::Status verdict_;
 };
+
+// Whether the principal's requests need a PermissionCheck.
+inline bool IsRestricted(Authorizer& authorizer, std::string_view principal, uint32_t keyspace) {
+  return principal != kNodePrincipal &&
+         (kv::IsOtherDatabase(keyspace) || !authorizer.AllowsAllKeys(principal));
+}
+
+// These return the refusal, if any. A request that has waited for a lock is checked again, because
+// its user may have lost a permission meanwhile.
+std::optional<Error> RefuseUnauthorized(Authorizer& authorizer, const WriteRequest& write);
+std::optional<Error> RefuseUnauthorized(Authorizer& authorizer, const ReadRequest& read);
 
 }  // namespace flotilla::node
 

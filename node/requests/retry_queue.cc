@@ -20,12 +20,22 @@ FLOTILLA_LIMIT(Duration, kPauseForEach, 20us, 1us);
 // Wake calls come in bursts; each burst causes one round of retries.
 FLOTILLA_LIMIT(Duration, kBetweenWakes, 5ms, 1ms);
 
+// Another replica may have the view, even one that is restarting. The search ends before the
+// deadline, so that the caller learns that it must start again.
+bool MayStillFindView(const RetryState& retry, Duration time_left) {
+  // These tries reach each member of a shard of seven.
+  constexpr uint32_t kTriesForView = 14;
+  FLOTILLA_LIMIT(Duration, kTimeToReportLoss, 1s, 200ms);
+  const bool may_wait = time_left > kTimeToReportLoss;
+  return retry.tries < kTriesForView + (may_wait ? retry.last_inconclusive_try : 0);
+}
+
 // A caller that names a shard looks it up itself, so the node only finds that shard's leader. Load,
 // limits and sessions are always left to the caller.
-bool IsRetriedByNode(const Target& target, const Error& refusal, uint32_t tries) {
-  // Another replica may still have the view. These tries reach each member of a shard of seven.
-  constexpr uint32_t kTriesForView = 14;
-  if (refusal.reason == Reason::kSnapshotLost) return !target.IsNamed() && tries < kTriesForView;
+bool IsRetriedByNode(const Target& target, const Error& refusal, const RetryState& retry,
+                     Duration time_left) {
+  if (refusal.reason == Reason::kSnapshotLost)
+    return !target.IsNamed() && MayStillFindView(retry, time_left);
   return MayRetry(refusal, {.leaves_node = true, .reroutes = !target.IsNamed()});
 }
 
@@ -73,7 +83,8 @@ bool RetryQueue::TakeAny(Request& pending, Error& refusal) {
   // The request has found its shard, and each retry would lock its keys again.
   if (IsNoVote(refusal)) return false;
   Target& target = pending.request.target;
-  if (closed_ || !IsRetriedByNode(target, refusal, pending.retry.tries)) {
+  const Duration time_left = pending.request.context.deadline - clock_.Now();
+  if (closed_ || !IsRetriedByNode(target, refusal, pending.retry, time_left)) {
     if (!target.IsNamed()) refusal = InCallersTerms(std::move(refusal));
     return false;
   }
@@ -81,6 +92,8 @@ bool RetryQueue::TakeAny(Request& pending, Error& refusal) {
   if (target.found) target = {};
   pending.retry.hint = refusal.route.has_value() ? refusal.route->leader : NodeId();
   pending.retry.misplaced = refusal.reason == Reason::kWrongShard;
+  if (refusal.reason != Reason::kSnapshotLost)
+    pending.retry.last_inconclusive_try = pending.retry.tries;
   const Duration pause = PauseAfter(pending.retry.tries++);
   const MonoTime next = std::min(clock_.Now() + pause, pending.request.context.deadline);
   Request taken = std::move(pending);

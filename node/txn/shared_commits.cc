@@ -9,6 +9,7 @@
 #include "base/limit.h"
 #include "kv/cluster_version.h"
 #include "node/api/errors.h"
+#include "node/requests/permission_check.h"
 
 namespace flotilla::node {
 
@@ -187,10 +188,12 @@ void SharedCommits::OnSharedReply(std::vector<Call> calls, WriteReply reply, boo
       write.Answer({.result = std::move(answers[i])});
     } else if (!had_no_effect) {
       write.Answer({.error = reply.error});
-    } else if (may_retry) {
-      RunAlone(std::move(calls[i]));
-    } else {
+    } else if (!may_retry) {
       write.Answer({.error = LeadershipLost(Outcome::kNotApplied)});
+    } else if (const auto denial = RefuseUnauthorized(context_.env.authorizer, write.request)) {
+      write.Answer({.error = *denial});
+    } else {
+      RunAlone(std::move(calls[i]));
     }
   }
 }

@@ -11,6 +11,7 @@
 #include "kv/lock_table.h"
 #include "kv/typed_results.h"
 #include "node/api/errors.h"
+#include "node/requests/permission_check.h"
 
 namespace flotilla::node {
 
@@ -170,9 +171,14 @@ kv::LockHolder TxnLockWaiters::FindHolder(Waiter& waiter) const {
 void TxnLockWaiters::Continue() {
   if (!std::exchange(is_due_, false)) return;
   ContinuePlain();
-  for (Waiter& prepare : ContinueTransactions()) {
-    Refuse(prepare, ages_.IsStuck(prepare.holder) ? LockIsStuck() : TxnConflict());
-  }
+  for (auto& [waiter, error] : ContinueTransactions()) Refuse(waiter, error);
+}
+
+std::optional<Error> TxnLockWaiters::AuthorizeAgain(const Waiter& waiter) const {
+  if (!waiter.waits_since.has_value()) return std::nullopt;
+  return std::visit(
+      [this](const auto& one) { return RefuseUnauthorized(context_.env.authorizer, one.request); },
+      waiter.request);
 }
 
 // They go first, so that they precede the next lock in the log.
@@ -181,7 +187,9 @@ void TxnLockWaiters::ContinuePlain() {
     return waiter.kind == Kind::kPlain && FindHolder(waiter) == kv::kNoLockHolder;
   };
   for (Waiter& waiter : TakeWaiting(is_free)) {
-    if (auto* const write = std::get_if<PendingWrite>(&waiter.request)) {
+    if (const std::optional<Error> denial = AuthorizeAgain(waiter)) {
+      Refuse(waiter, *denial);
+    } else if (auto* const write = std::get_if<PendingWrite>(&waiter.request)) {
       context_.propose(std::move(*write));
     } else {
       context_.read_again(std::get<PendingRead>(std::move(waiter.request)));
@@ -189,8 +197,12 @@ void TxnLockWaiters::ContinuePlain() {
   }
 }
 
-std::list<TxnLockWaiters::Waiter> TxnLockWaiters::ContinueTransactions() {
-  std::list<Waiter> refused;
+std::vector<std::pair<TxnLockWaiters::Waiter, Error>> TxnLockWaiters::ContinueTransactions() {
+  std::vector<std::pair<Waiter, Error>> refused;
+  const auto refuse = [&](Place waiter, Error error) {
+    refused.emplace_back(std::move(*waiter), std::move(error));
+    waiters_.erase(waiter);
+  };
   auto left = std::ranges::count_if(
       waiters_, [](const Waiter& one) { return one.kind != Kind::kPlain && !one.is_proposed; });
   // What the requests before the present one use.
@@ -210,12 +222,16 @@ std::list<TxnLockWaiters::Waiter> TxnLockWaiters::ContinueTransactions() {
       // While it waited for a stuck transaction, its keys in healthy shards would stay locked too.
       if ((must_vote && !is_free) ||
           (waiter->kind == Kind::kPrepare && ages_.IsStuck(waiter->holder))) {
-        refused.splice(refused.end(), waiters_, waiter);
+        refuse(waiter, ages_.IsStuck(waiter->holder) ? LockIsStuck() : TxnConflict());
         continue;
       }
       const bool is_next = is_free && !is_shard_blocked && !waiting.Conflicts(waiter->keys) &&
                            (in_line < kMaxProposedInLine || !proposed.Conflicts(waiter->keys)) &&
                            (waiter->kind == Kind::kPrepare || parts < kMaxPartsToBegin);
+      if (const std::optional<Error> denial = is_next ? AuthorizeAgain(*waiter) : std::nullopt) {
+        refuse(waiter, *denial);
+        continue;
+      }
       if (is_next || must_vote) Propose(waiter);
     }
     if (waiter->is_proposed) {

@@ -14,6 +14,7 @@
 #include <cstdint>
 #include <list>
 #include <optional>
+#include <utility>
 #include <variant>
 #include <vector>
 
@@ -84,8 +85,9 @@ class TxnLockWaiters {
   void NoteEndOfWait(Waiter& waiter);
   kv::LockHolder FindHolder(Waiter& waiter) const;
   void ContinuePlain();
-  // Returns the PrepareTxns that must not wait.
-  std::list<Waiter> ContinueTransactions();
+  // Returns the PrepareTxns that must not wait, and the BeginTxns that are no longer permitted.
+  std::vector<std::pair<Waiter, Error>> ContinueTransactions();
+  std::optional<Error> AuthorizeAgain(const Waiter& waiter) const;
   void Propose(Place waiter);
   void OnAnswer(Place waiter, WriteReply reply);
   template <typename Predicate>

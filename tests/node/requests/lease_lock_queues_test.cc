@@ -37,7 +37,9 @@ class LeaseLockQueuesTest : public testing::Test, public Authorizer {
       answers_.push_back(std::to_string(lease) + " " + what);
       last_ = reply.result;
     };
-    queues_.Add(std::move(write), {.lease = {.number = lease}, .key = "k", .wait_ms = wait_ms});
+    const kv::Lock lock{.lease = {.number = lease}, .key = "k", .wait_ms = wait_ms};
+    write.request.command = MakeBytes(kv::EncodeCommand({.operation = lock}));
+    queues_.Add(std::move(write), lock);
   }
   void ApplyAll() {
     for (; !proposed_.empty(); proposed_.pop_front()) {

@@ -20,11 +20,17 @@
 namespace flotilla::node {
 namespace {
 
-class NodeTransactions : public testing::Test {
+class NodeTransactions : public testing::Test, public Authorizer {
  protected:
   static constexpr int kShards = 4;
 
+  absl::Status Authorize(std::string_view, Action, const KeyRange&) override {
+    return is_revoked_ ? absl::PermissionDeniedError("revoked") : absl::OkStatus();
+  }
+  bool AllowsAllKeys(std::string_view) override { return !is_revoked_; }
+
   NodeTransactions() {
+    for (const uint64_t node : {1, 2, 3}) rig_.SetAuthorizer(node, *this);
     rig_.StartAll();
     for (int shard = 0; shard < kShards; ++shard) {
       EXPECT_TRUE(rig_.AwaitLeader(ShardId(shard + 1)));
@@ -118,6 +124,7 @@ class NodeTransactions : public testing::Test {
   std::vector<std::unique_ptr<Caller>> callers_;
   int running_ = 0;
   bool is_stopping_ = false;
+  bool is_revoked_ = false;
   NodeRig rig_{1, 3, 3, [](NodeOptions& options) { options.initial_shards = kShards; }};
 };
 
@@ -332,6 +339,24 @@ TEST_F(NodeTransactions, ATransactionDoesNotKeepItsLocksWhileItWaitsForAStuckOne
   EXPECT_LT(Now() - sent, std::chrono::milliseconds(300));
 }
 
+TEST_F(NodeTransactions, ARevocationReachesTheRequestsThatWaitForALock) {
+  PrepareOrphan(KeyIn(1));
+  std::vector<Reason> reasons;
+  const auto note = [&reasons](const auto& reply) { reasons.push_back(reply.error.reason); };
+  Send(kv::Increment{KeyIn(1)}, note);
+  // The last two share a commit.
+  for (int i = 0; i < 3; ++i) Send(IncrementAll({KeyIn(1), KeyIn(2)}), note);
+  rig_.node(1)->Read({.context = {.deadline = Now() + std::chrono::seconds(5)},
+                      .read = {.operation = kv::Get{KeyIn(1)}}},
+                     note);
+  Pass(std::chrono::milliseconds(400));
+  is_revoked_ = true;
+  ASSERT_TRUE(rig_.RunUntil([&] { return reasons.size() == 5; }));
+  EXPECT_THAT(reasons, testing::Each(Reason::kPermissionDenied));
+  is_revoked_ = false;
+  EXPECT_EQ(rig_.Get(1, KeyIn(1)), "0");
+}
+
 TEST_F(NodeTransactions, SnapshotsAreWholeAndLeaveWritersMostOfTheTime) {
   const Caller& writer = StartCaller(IncrementAll({KeyIn(0), KeyIn(3)}));
   Pass(std::chrono::seconds(1));
@@ -389,6 +414,20 @@ TEST_F(NodeTransactions, AnOldViewSurvivesRollingRestartsAndLeavesNoFiles) {
     rig_.Write(1, {.operation = kv::DropView{slot_range.first, opened.count}});
   }
   EXPECT_TRUE(rig_.RunUntil([&] { return saved() == 0; }));
+}
+
+TEST_F(NodeTransactions, AReadWaitsForTheOnlyReplicaThatHasItsView) {
+  const kv::ReadResult opened = OpenSnapshot().result;
+  Pass(std::chrono::seconds(1));
+  bool has_stopped = false;
+  rig_.node(3)->Stop(std::chrono::seconds(10), [&] { has_stopped = true; });
+  ASSERT_TRUE(rig_.RunUntil([&] { return has_stopped; }));
+  rig_.Kill(3);
+  Pass(PinnedViews::kLongestUnused + std::chrono::seconds(2));
+  EXPECT_EQ(ReadView(1, opened, 1).error.reason, Reason::kSnapshotLost);
+  rig_.world().After(std::chrono::seconds(2), simulation::EventKind::kWorld, simulation::kWorldNode,
+                     [this] { rig_.Start(3); });
+  EXPECT_EQ(ReadView(1, opened, 1).error.message, "");
 }
 
 TEST_F(NodeTransactions, SnapshotsWaitForASlowShard) {
