@@ -97,6 +97,9 @@ struct ExpiryState {
   // Each lease has a row in a deadline index, and so keeps the clock running.
   uint64_t leases = 0;
   uint64_t first_lease_deadline_ms = 0;  // like first_deadline_ms, for the leases' index
+  // The shard has stored a tree, or a key in the databases 1 to 15. The CLI of release 0.3.0 would
+  // misread or omit those in a restore, so the applied row gets a version that it refuses.
+  bool has_version4_keys = false;
 
   // A pass that is under way may already have passed the new leftover, so a whole one must follow.
   void ExpectLeftovers() { passes_left = 2; }

@@ -181,6 +181,7 @@ absl::Status KeyRows::Store(std::string row_key, const DataRow& row) {
     rows_.Put(DeadlineRowKey(id), EncodeDeadlineRow(id, deadline));
     expiry_.NoteDue(due);
   }
+  if (IsOtherDatabase(scope_.keyspace) || IsTreeType(row.type)) expiry_.has_version4_keys = true;
   rows_.Put(std::move(row_key), EncodeDataRow(row));
   return absl::OkStatus();
 }

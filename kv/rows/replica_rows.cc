@@ -61,7 +61,8 @@ void AppliedRowFields(auto& state, bool& has_txns, auto& codec) {
   auto& history = state.history;
   codec(expiry.leases, history.floor, history.newest, history.bytes, history.ranges);
   if (codec.Since(kAppliedRowWithLeaseIndex)) {
-    codec(has_txns, expiry.first_lease_deadline_ms);
+    codec.Flags(has_txns, expiry.has_version4_keys);
+    codec(expiry.first_lease_deadline_ms);
   } else {
     has_txns = codec.Since(kAppliedRowWithTxns);
   }
@@ -89,7 +90,8 @@ std::string EncodeAppliedRow(const AppliedState& state) {
   if (state.expiry.leases > 0 || state.history != HistoryState()) version = kAppliedRowWithHistory;
   bool has_txns = !state.txns.empty();
   if (has_txns) version = kAppliedRowWithTxns;
-  if (state.expiry.first_lease_deadline_ms != 0) version = kAppliedRowWithLeaseIndex;
+  if (state.expiry.first_lease_deadline_ms != 0 || state.expiry.has_version4_keys)
+    version = kAppliedRowWithLeaseIndex;
   return kAppliedFormat.Write(
       version, [&](FieldWriter& codec) { AppliedRowFields(state, has_txns, codec); });
 }

@@ -227,6 +227,22 @@ TEST(StateMachine, RefusesToLoadANewerFormat) {
   }
 }
 
+TEST(StateMachine, OnlyKeysOfVersion4MakeOlderReleasesRefuseTheState) {
+  constexpr char kNewestOfRelease030 = 7;
+  for (const Command& command :
+       {Command{.keyspace = 3, .operation = Put{"k", "v"}},
+        Command{.operation = redis::Call{.commands = {{"rpush", "l", "v"}}}}}) {
+    TestShard shard;
+    shard.UseVersion4();
+    shard.Apply({{.operation = Put{"k", "v"}}, {.keyspace = 3, .operation = Delete{"k"}}});
+    EXPECT_LE(shard.state().rows()[AppliedRowKey()][1], kNewestOfRelease030);
+    shard.Apply({command});
+    shard.Restart();
+    shard.Do(Put{"k", "w"});
+    EXPECT_GT(shard.state().rows()[AppliedRowKey()][1], kNewestOfRelease030);
+  }
+}
+
 TEST(StateMachine, RefusesToLoadWithoutItsRows) {
   for (const std::string& key : {AppliedRowKey(), ShardRowKey()}) {
     TestShard shard;

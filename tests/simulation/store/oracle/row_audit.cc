@@ -81,6 +81,9 @@ class RowAudit {
   const char* TakeKey(std::string_view key, std::string_view value) {
     const absl::StatusOr<kv::DataRow> row = kv::DecodeDataRow(value);
     if (!row.ok()) return "a row that cannot be read";
+    if ((kv::IsOtherDatabase(kv::KeyspaceOfRow(key)) || kv::IsTreeType(row->type)) &&
+        !applied_.expiry.has_version4_keys)
+      return "a key that release 0.3.0 would restore wrongly";
     if (row->expiry.is_set() || row->is_collection()) ++owning_keys_;
     if (row->expiry.is_set()) {
       deadlines_.emplace(key, row->expiry.deadline_ms);
