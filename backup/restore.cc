@@ -10,6 +10,7 @@
 #include "base/coding.h"
 #include "base/crc32c.h"
 #include "base/status_macros.h"
+#include "kv/command.h"
 #include "kv/redis/tree_pages.h"
 
 namespace flotilla::backup {
@@ -99,7 +100,9 @@ uint64_t IdOf(ClusterId source, const RestoreOptions& options) {
 absl::Status RefuseKeysOfVersion4(const std::vector<Recipe>& recipes, const Workshop& workshop,
                                   const RestoreOptions& options) {
   const auto check = [](uint32_t database, std::string_view, const kv::DataRow& row) {
-    if (database == 0 && !kv::IsTreeType(row.type)) return absl::OkStatus();
+    const std::string command = kv::EncodeCommand(
+        {.keyspace = database, .operation = kv::RestorePage{.keys = {{.type = row.type}}}});
+    if (kv::VersionNeededBy(command) < kv::kVersionWithDatabases) return absl::OkStatus();
     return WithHint(absl::FailedPreconditionError(
                         "the backup has Redis types or databases that need cluster version 4"),
                     "upgrade the cluster's nodes, and run flotilla cluster upgrade");
@@ -236,8 +239,8 @@ absl::StatusOr<RestoreProgress> Restore(const Catalog& catalog, const Workshop& 
         "nothing is left to do; --live restores keys that were deleted since");
   }
   FLOTILLA_RETURN_IF_ERROR(CheckFilesOf(recipes, workshop.store));
-  if (catalog.points().back().features.databases &&
-      layout.cluster_version < kv::kVersionWithDatabases) {
+  // The points do not tell whether there are such keys, because an older CLI may have written them.
+  if (layout.cluster_version < kv::kVersionWithDatabases) {
     FLOTILLA_RETURN_IF_ERROR(RefuseKeysOfVersion4(recipes, workshop, options));
   }
   return Restorer(sender, workshop, options).Run(source, layout.id, recipes);

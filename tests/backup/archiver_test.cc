@@ -190,6 +190,20 @@ TEST_F(ArchiverTest, AHashThatExpiredInAnIdleTimeIsNotSent) {
   }
 }
 
+TEST_F(ArchiverTest, AllPointsFromTheUpgradeOnNoteDatabases) {
+  Create();
+  cluster_.cluster_version = 4;
+  Create();
+  cluster_.cluster_version = 3;  // from a node that has yet to learn of the upgrade
+  Create();
+  const Catalog catalog = Load();
+  ASSERT_EQ(catalog.points().size(), 3);
+  for (const Point& point : catalog.points()) {
+    EXPECT_EQ(point.features.databases, point.number > 1);
+    EXPECT_FALSE(point.features.transactions);
+  }
+}
+
 }  // namespace
 
 }  // namespace flotilla::backup

@@ -144,6 +144,27 @@ TEST_F(RestoreTest, VersionsGrowAndDifferAlsoIfTheClockIsBehindThem) {
   EXPECT_GT(second.Put("lock", "bob"), lost);
 }
 
+TEST_F(RestoreTest, KeysThatAnOlderClusterCannotStoreAreRefusedBeforeItIsTouched) {
+  cluster_.elapsed.majority.emplace();
+  cluster_.cluster_version = 4;
+  const auto back_up_after = [&](kv::redis::Words words, uint32_t database) {
+    cluster_.Do(cluster_.OwnerOf(sharding::SlotOf("k")), kv::redis::Call{{std::move(words)}}, {},
+                database);
+    Create();
+    Point point = Load().points().back();
+    point.features.databases = false;  // as the CLI of release 0.3.0 writes it
+    EXPECT_EQ(store_.Put(NameOfPoint(point.number), EncodePoint(point)), absl::OkStatus());
+    return point.time;
+  };
+  FakeCluster older(ClusterId(12));
+  EXPECT_TRUE(
+      absl::IsFailedPrecondition(RestoreInto(older, back_up_after({"rpush", "k", "v"}, 0))));
+  const WallTime only_strings = back_up_after({"set", "k", "v"}, 0);
+  EXPECT_TRUE(absl::IsFailedPrecondition(RestoreInto(older, back_up_after({"set", "k", "w"}, 1))));
+  EXPECT_EQ(RestoreInto(older, only_strings), absl::OkStatus());
+  EXPECT_EQ(older.Keys()["k"], "v");
+}
+
 }  // namespace
 
 }  // namespace flotilla::backup

@@ -263,42 +263,11 @@ TEST_F(BackupOfTxns, OnlyTransactionsNeedTheNewFormat) {
   Create();
   ScriptedCommit(cluster_, AppendToAll("a")).StepUntilDone();
   Create();
+  cluster_.cluster_version = 4;  // its format has a flag for transactions
   Create();
   const Catalog catalog = Load();
   for (const Point& point : catalog.points())
     EXPECT_EQ(point.features.transactions, point.number > 2);
-}
-
-TEST_F(BackupOfTxns, APointNotesDatabasesIndependentlyOfTransactions) {
-  Create();
-  cluster_.cluster_version = 4;
-  Create();
-  cluster_.cluster_version = 3;  // from a node that has yet to learn of the upgrade
-  ScriptedCommit(cluster_, AppendToAll("a")).StepUntilDone();
-  Create();
-  const Catalog catalog = Load();
-  ASSERT_EQ(catalog.points().size(), 3);
-  for (const Point& point : catalog.points()) {
-    EXPECT_EQ(point.features.databases, point.number > 1);
-    EXPECT_EQ(point.features.transactions, point.number > 2);
-  }
-}
-
-TEST_F(BackupOfTxns, KeysThatAnOlderClusterCannotStoreAreRefusedBeforeItIsTouched) {
-  cluster_.cluster_version = 4;
-  const auto back_up_after = [&](kv::redis::Words words, uint32_t database) {
-    cluster_.Do(cluster_.OwnerOf(sharding::SlotOf("k")), kv::redis::Call{{std::move(words)}}, {},
-                database);
-    Create();
-    return Load().points().back().time;
-  };
-  FakeCluster older(ClusterId(12));
-  EXPECT_TRUE(
-      absl::IsFailedPrecondition(RestoreInto(older, back_up_after({"rpush", "k", "v"}, 0))));
-  const WallTime only_strings = back_up_after({"set", "k", "v"}, 0);
-  EXPECT_TRUE(absl::IsFailedPrecondition(RestoreInto(older, back_up_after({"set", "k", "w"}, 1))));
-  EXPECT_EQ(RestoreInto(older, only_strings), absl::OkStatus());
-  EXPECT_EQ(older.Keys()["k"], "v");
 }
 
 TEST_F(BackupOfTxns, WhatAnOlderReleaseHasArchivedIsRestoredOnlyAtItsPoints) {
