@@ -18,7 +18,8 @@ FLOTILLA_LIMIT(size_t, kPageElementsMax, 2000, 1);
 absl::Status MalformedPage() { return absl::InternalError("a page of a collection is malformed"); }
 
 bool IsTooLarge(const Reply& reply) {
-  return reply.is_error() && kv::redis::Error(reply.text) == kv::redis::kReplyTooLarge;
+  return reply.kind == Reply::Kind::kDiscarded ||
+         (reply.is_error() && kv::redis::Error(reply.text) == kv::redis::kReplyTooLarge);
 }
 
 absl::Status CheckPageReplies(std::span<const Reply> replies) {
@@ -51,6 +52,10 @@ absl::Status CollectionReplaced() {
   return absl::AbortedError("a large collection was deleted or replaced while it was read");
 }
 
+absl::Status ElementTooLarge() {
+  return absl::OutOfRangeError("an element is too large for a reply");
+}
+
 CollectionReader::Commands CollectionReader::NextCommands() const {
   const std::string count = std::to_string(count_);
   Commands commands;
@@ -77,13 +82,13 @@ CollectionReader::Commands CollectionReader::NextCommands() const {
 
 absl::StatusOr<CollectionPage> CollectionReader::TakeReplies(std::span<Reply> replies) {
   CollectionPage page;
+  if (!replies.empty() && !replies.back().is_error()) page.ttl_ms = replies.back().number;
   if (std::ranges::any_of(replies, IsTooLarge)) {
     FLOTILLA_RETURN_IF_ERROR(ShrinkPage());
     return page;
   }
   FLOTILLA_RETURN_IF_ERROR(CheckPageReplies(replies));
   if (replies.size() != (needs_stream_info() ? 3 : 2)) return MalformedPage();
-  page.ttl_ms = replies.back().number;
   if (type_ == ValueType::kList) {
     page.elements = ToElements(replies[0], 1);
     page.is_last = page.elements.size() < count_;
@@ -100,9 +105,10 @@ absl::StatusOr<CollectionPage> CollectionReader::TakeReplies(std::span<Reply> re
 }
 
 absl::Status CollectionReader::ShrinkPage() {
-  // XINFO repeats two entries. The smallest page has none of its own, and has XINFO list only one.
+  // The reply to XINFO STREAM includes the first and the last entry, which may be too large by
+  // themselves. With a count of 0, NextCommands asks for a form that includes only the first.
   const size_t least = needs_stream_info() ? 0 : 1;
-  if (count_ <= least) return absl::OutOfRangeError("an element is too large for a reply");
+  if (count_ <= least) return ElementTooLarge();
   count_ = std::max(count_ / 16, least);
   return absl::OkStatus();
 }

@@ -28,6 +28,8 @@ size_t NextPageSize(size_t count, size_t bytes, size_t most);
 
 // Has the code kAborted.
 absl::Status CollectionReplaced();
+// Even the smallest page exceeds the limit on a reply.
+absl::Status ElementTooLarge();
 
 struct CollectionPage {
   Elements elements;

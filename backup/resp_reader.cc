@@ -20,8 +20,10 @@ absl::Status NotResp() { return absl::UnavailableError("the reply is not in Redi
 
 absl::StatusOr<Reply> RespReader::Next(const Sink& sink) {
   budget_ = kMaxReplyBytes;
+  is_discarding_ = false;
   Reply reply;
   FLOTILLA_RETURN_IF_ERROR(Parse(reply, 0, sink));
+  if (is_discarding_) return Reply{.kind = Reply::Kind::kDiscarded};
   return reply;
 }
 
@@ -31,8 +33,9 @@ absl::Status RespReader::Parse(Reply& reply, int depth, const Sink& sink) {
   if (line.empty() || depth > kMaxReplyDepth) return NotResp();
   const char type = line.front();
   if (type == '+' || type == '-') {
-    reply = {type == '+' ? Reply::Kind::kString : Reply::Kind::kError, line.substr(1)};
-    return Spend(line.size(), 1);
+    if (Spend(line.size(), 1))
+      reply = {type == '+' ? Reply::Kind::kString : Reply::Kind::kError, line.substr(1)};
+    return absl::OkStatus();
   }
   const std::optional<int64_t> number = ParseNumber<int64_t>(std::string_view(line).substr(1));
   if (!number.has_value() || (type != ':' && type != '$' && type != '*')) return NotResp();
@@ -42,10 +45,12 @@ absl::Status RespReader::Parse(Reply& reply, int depth, const Sink& sink) {
   reply.kind = type == '$' ? Reply::Kind::kString : Reply::Kind::kArray;
   if (type == '$') return ReadString(size, reply.text);
   if (sink != nullptr) return PassOn(size, sink);
-  FLOTILLA_RETURN_IF_ERROR(Spend(size, sizeof(Reply)));
-  reply.elements.resize(size);
-  for (Reply& element : reply.elements)
-    FLOTILLA_RETURN_IF_ERROR(Parse(element, depth + 1, nullptr));
+  if (Spend(size, sizeof(Reply))) reply.elements.resize(size);
+  // A discarded reply is read to its end, so that the connection can ask for a smaller one.
+  Reply unused;
+  for (size_t i = 0; i < size; ++i)
+    FLOTILLA_RETURN_IF_ERROR(
+        Parse(is_discarding_ ? unused : reply.elements[i], depth + 1, nullptr));
   return absl::OkStatus();
 }
 
@@ -69,8 +74,8 @@ absl::Status RespReader::ReadLine(std::string& line) {
 }
 
 absl::Status RespReader::ReadString(size_t size, std::string& text) {
-  const size_t kept = std::min(size, kMaxStringBytes);
-  FLOTILLA_RETURN_IF_ERROR(Spend(kept, 1));
+  size_t kept = std::min(size, kMaxStringBytes);
+  if (!Spend(kept, 1)) kept = 0;
   text.reserve(kept);
   while (size > 0) {
     if (offset_ == buffer_.size()) FLOTILLA_RETURN_IF_ERROR(Refill());
@@ -84,10 +89,10 @@ absl::Status RespReader::ReadString(size_t size, std::string& text) {
   return rest.empty() ? absl::OkStatus() : NotResp();
 }
 
-absl::Status RespReader::Spend(size_t count, size_t bytes_each) {
-  if (count > budget_ / bytes_each) return absl::ResourceExhaustedError("a reply exceeds 64 MiB");
-  budget_ -= count * bytes_each;
-  return absl::OkStatus();
+bool RespReader::Spend(size_t count, size_t bytes_each) {
+  is_discarding_ |= count > budget_ / bytes_each;
+  if (!is_discarding_) budget_ -= count * bytes_each;
+  return !is_discarding_;
 }
 
 absl::Status RespReader::Refill() {

@@ -13,7 +13,8 @@
 namespace flotilla::backup {
 
 struct Reply {
-  enum class Kind : uint8_t { kNull, kString, kError, kNumber, kArray };
+  // kDiscarded: an array that would have taken too much memory.
+  enum class Kind : uint8_t { kNull, kString, kError, kNumber, kArray, kDiscarded };
   Kind kind = Kind::kNull;
   std::string text{};
   int64_t number = 0;
@@ -43,13 +44,15 @@ class RespReader {
   absl::Status PassOn(size_t count, const Sink& sink);
   absl::Status ReadLine(std::string& line);
   absl::Status ReadString(size_t size, std::string& text);
-  absl::Status Spend(size_t count, size_t bytes_each);
+  // Returns false if the reply is to be discarded.
+  bool Spend(size_t count, size_t bytes_each);
   absl::Status Refill();
 
   Fill fill_;
   std::string buffer_;
   size_t offset_ = 0;
   size_t budget_ = 0;  // the memory that the current reply may still take
+  bool is_discarding_ = false;
 };
 
 absl::StatusOr<Reply> ParseReply(std::string text);

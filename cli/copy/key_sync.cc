@@ -7,6 +7,7 @@
 #include "absl/hash/hash.h"
 #include "base/status_macros.h"
 #include "kv/redis/collections/members.h"
+#include "kv/redis/collections/stream.h"
 
 namespace flotilla::cli::copy {
 
@@ -34,7 +35,8 @@ bool Fits(const std::string& key, const Element& element, kv::ValueType type,
   }
   // An entry of a stream is stored as one value, with the length of each string.
   if (type == kv::ValueType::kStream &&
-      bytes + 4 * element.size() > limits.max_value_bytes + backup::kSafeEntryBytes) {
+      (bytes + 4 * element.size() > limits.max_value_bytes + backup::kSafeEntryBytes ||
+       element.size() / 2 > kv::redis::Stream::kEntryFieldsMax)) {
     return false;
   }
   // The commands that write a collection name its temporary key three times, and a TTL.
@@ -55,7 +57,9 @@ absl::StatusOr<Measured> Measure(Store& store, const std::string& key, const Ite
     measured.fits &= Fits(key, element, item.type, limits);
     return absl::OkStatus();
   };
-  FLOTILLA_RETURN_IF_ERROR(ForEachElement(store, key, item, add));
+  const absl::Status read = ForEachElement(store, key, item, add);
+  if (read == backup::ElementTooLarge()) return Measured{.fits = false};
+  FLOTILLA_RETURN_IF_ERROR(read);
   return measured;
 }
 

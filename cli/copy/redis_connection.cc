@@ -175,6 +175,8 @@ absl::StatusOr<Reply> RedisConnection::Call(const RedisCommand& command) {
   Queue(command);
   FLOTILLA_ASSIGN_OR_RETURN(Reply reply, Receive());
   if (reply.is_error()) return ErrorOf(reply);
+  if (reply.kind == Reply::Kind::kDiscarded)
+    return absl::ResourceExhaustedError("Redis at " + endpoint_ + ": a reply exceeds 64 MiB");
   return reply;
 }
 

@@ -22,6 +22,10 @@ absl::StatusOr<bool> Item::TakeFirstPage(absl::StatusOr<backup::CollectionPage> 
     *this = Item();
     return true;
   }
+  if (page.status() == backup::ElementTooLarge()) {
+    *this = Unsupported(kLargeValueReason);
+    return true;
+  }
   FLOTILLA_RETURN_IF_ERROR(page.status());
   kind = page->is_last ? Kind::kCollection : Kind::kLargeCollection;
   if (page->is_last) elements = std::move(page->elements);

@@ -49,6 +49,9 @@ struct StreamState {
 
 class Stream : public Collection {
  public:
+  // An export cannot divide an entry, and import limits the strings in one record.
+  static constexpr size_t kEntryFieldsMax = 32'768;
+
   Stream(Store& store, std::string_view key) : Collection(store, key, ValueType::kStream) {}
   Stream(Store& store, std::string_view key, const Item& item)
       : Collection(store, key, ValueType::kStream, item) {}

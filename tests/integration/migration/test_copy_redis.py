@@ -39,6 +39,23 @@ def source(server: RedisServer) -> RedisStore:
     return store
 
 
+@pytest.mark.parametrize("fields", [32_769, 500_000])
+def test_an_entry_with_too_many_fields_is_skipped(source: RedisStore, target: Target,
+                                                  fields: int) -> None:
+    source.client.xadd("widest", dict.fromkeys(range(32_768), ""))
+    source.client.xadd("too wide", dict.fromkeys(range(fields), ""))
+    assert target.findings("--from", source.url) == {"too wide": "value too large"}
+    assert target.client.dbsize() == len(ROWS) + 1
+
+
+def test_large_entries_after_many_small_ones(source: RedisStore, target: Target) -> None:
+    # The pages grow with the small entries, until the next one would exceed 64 MiB.
+    for value in [b"v"] * 85 + [b"v" * 2**20] * 65:
+        source.client.xadd("stream", {"f": value})
+    target.copy("--from", source.url)
+    assert target.client.xlen("stream") == 150
+
+
 def test_data_arrives_and_the_rest_is_named(source: RedisStore, target: Target) -> None:
     rows = {b"\xff\0\r\n": Row(bytes(range(256))), b"empty": Row(b""), b"ttl": Row(b"1", LATER_MS),
             b"largest": Row(b"x" * 2**20), b"hash": Row({b"": b"", b"\0": b"\xff"}, LATER_MS),
