@@ -1,4 +1,7 @@
 // Declares the commands under `flotilla backup`.
+#include <filesystem>
+#include <system_error>
+
 #include "cli/backup/backup_commands.h"
 #include "cli/command_tree.h"
 #include "cli/option_kinds.h"
@@ -6,6 +9,13 @@
 namespace flotilla::cli {
 
 namespace {
+
+// `create` would take s3://bucket for a relative path, and report a backup that is only local.
+std::string RefuseUrl(const std::string& place) {
+  std::error_code unknown;
+  if (place.find("://") >= place.find('/') || std::filesystem::exists(place, unknown)) return "";
+  return "a URL is not supported; name a local path, or use - and a pipe";
+}
 
 void AddScratch(CLI::App& command, BackupArguments& given) {
   command
@@ -20,6 +30,7 @@ void AddBackupPrune(CommandTree& tree, CLI::App& backup,
       tree.AddAdminCommand(backup, "prune", "Remove old restore points and free their space");
   command->add_option("directory", given->place, "The backup's directory")
       ->required()
+      ->check(RefuseUrl)
       ->type_name("DIR");
   const auto malformed = [](const std::string& text) {
     return ParseValidity(text).has_value() ? "" : "\"" + text + "\" " + kMalformedValidity;
@@ -75,6 +86,7 @@ void AddBackup(CommandTree& tree, const char* group) {
       ->add_option("directory", given->place,
                    "A directory, or - to write a tar archive to standard output")
       ->required()
+      ->check(RefuseUrl)
       ->type_name("DIR");
   AddSize(*command, "--rate", given->bytes_per_second,
           "Bytes to copy per second; 0 is unlimited (default: 50MB)");
@@ -90,6 +102,7 @@ void AddBackup(CommandTree& tree, const char* group) {
     CLI::App* added = tree.AddAdminCommand(*backup, name, description);
     added->add_option("backup", given->place, "A directory, a tar archive, or - for standard input")
         ->required()
+        ->check(RefuseUrl)
         ->type_name("BACKUP");
     AddScratch(*added, *given);
     tree.OnRun(added, run, given);

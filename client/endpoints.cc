@@ -39,8 +39,8 @@ StatusOr<std::string> ParseEndpoint(std::string_view endpoint) {
   if (address.find("://") != std::string_view::npos) {
     return Malformed(endpoint, "the scheme of a URL must be http or https");
   }
-  if (address.find_first_of("/?@") != std::string_view::npos) {
-    return Malformed(endpoint, "the URL must not have a path or a user");
+  if (address.find_first_of("/?") != std::string_view::npos) {
+    return Malformed(endpoint, "the URL must not have a path");
   }
   if (address.find_first_of(" \t\r;\"'") != std::string_view::npos) {
     return Malformed(endpoint, "separate endpoints with commas, and do not quote them");
@@ -65,6 +65,11 @@ StatusOr<std::string> ParseEndpoint(std::string_view endpoint) {
 
 StatusOr<std::vector<std::string>> ParseEndpoints(std::string_view text) {
   if (text.starts_with("\xef\xbb\xbf")) text.remove_prefix(3);  // a file's byte order mark
+  // This comes before the list is split, because a password may contain a comma.
+  if (const size_t at = text.rfind('@'); at != std::string_view::npos) {
+    return Malformed(std::string("***").append(text.substr(at)),
+                     "the URL must not have a user or a password");
+  }
   std::vector<std::string> endpoints;
   while (true) {
     const size_t comma = text.find_first_of(",\n");

@@ -48,6 +48,9 @@ func (c *Config) complete() error {
 	if len(c.Endpoints) == 0 {
 		list = cmp.Or(getenv("FLOTILLA_ENDPOINTS"), "localhost")
 	}
+	if strings.Contains(list, "@") { // the other errors quote the endpoint
+		return invalid("an endpoint must not have a user or a password; use Credentials")
+	}
 	c.Endpoints = nil
 	for endpoint := range strings.FieldsSeq(strings.ReplaceAll(list, ",", " ")) {
 		address, err := parseEndpoint(endpoint, c.Credentials.usesTLS())
@@ -73,7 +76,7 @@ func parseEndpoint(endpoint string, hasTLS bool) (string, error) {
 	}
 	host, port, _ := net.SplitHostPort(address)
 	number, err := strconv.ParseUint(port, 10, 16)
-	if err != nil || number == 0 || host == "" || strings.ContainsAny(host, `/?#@;"'`) {
+	if err != nil || number == 0 || host == "" || strings.ContainsAny(host, `/?#;"'`) {
 		return "", invalid("endpoint %q: expected host:port, with an IPv6 address in brackets", endpoint)
 	}
 	return address, nil

@@ -86,6 +86,8 @@ func TestBadSettingsAreRefused(t *testing.T) {
 		config := Config{Endpoints: []string{endpoint}, Credentials: &Credentials{}}
 		matches(t, config.complete(), ErrInvalidRequest)
 	}
+	withLogin := Config{Endpoints: []string{"http://ada:secret,@a"}, Credentials: &Credentials{}}
+	equal(t, strings.Contains(withLogin.complete().Error(), "secret"), false)
 	for _, bad := range []Credentials{{User: "ada"}, {Password: "x"}, {Token: "a b"}, {CertsDir: t.TempDir()},
 		{CAFile: os.DevNull}, {CAFile: "go.mod"}, {CertFile: "go.mod", KeyFile: "go.mod"}} {
 		if _, err := bad.read(); err == nil {

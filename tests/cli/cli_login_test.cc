@@ -83,7 +83,12 @@ TEST(ReportError, QuotesAKeyThatLooksLikeAUrlUnchanged) {
 TEST_F(CliTest, NeverEchoesThePasswordOfAMisplacedUrl) {
   const std::string url = "redis://ada:secret @secret@127.0.0.1:1";
   const std::vector<std::vector<std::string>> lines = {
-      {"copy", url}, {"copy", "ada:secret@127.0.0.1:1"}, {"copy", "--timeout", url}, {url}};
+      {"copy", url},
+      {"copy", "ada:secret@127.0.0.1:1"},
+      {"copy", "--timeout", url},
+      {url},
+      {"backup", "list", url},
+      {"backup", "prune", url, "--keep-last", "1"}};
   for (const std::vector<std::string>& words : lines) {
     const Ran ran = Run(words);
     EXPECT_EQ(ran.code, 2);

@@ -39,5 +39,10 @@ TEST(Endpoints, MalformedOnesAreNamed) {
   }
 }
 
+TEST(Endpoints, APasswordIsNotEchoed) {
+  const Status refused = ParseEndpoints("http://ada:secret,@secret@a:1").status();
+  EXPECT_THAT(refused.message(), HasSubstr("\"***@a:1\""));
+}
+
 }  // namespace
 }  // namespace flotilla::client

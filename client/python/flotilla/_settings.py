@@ -34,6 +34,8 @@ class Settings:
         if endpoints is None:
             endpoints = os.getenv("FLOTILLA_ENDPOINTS") or "localhost:6170"
         text = endpoints if isinstance(endpoints, str) else ",".join(endpoints)
+        if "@" in text:  # The other errors quote the endpoint.
+            raise InvalidRequest("an endpoint must not have a user or a password; use Credentials")
         parts = [part.strip() for part in re.split("[,\n]", text.removeprefix("\ufeff"))]
         self.endpoints = [_parse_endpoint(part) for part in parts if part]
         if not self.endpoints:

@@ -84,9 +84,11 @@ def test_bad_settings(node: Node, monkeypatch: pytest.MonkeyPatch) -> None:
         with pytest.raises(flotilla.InvalidRequest, match=text):
             connect(node, **credentials)
     for endpoints in ("", f"{node.client} {node.client}", f"{node.client}000",
-                      f"https://{node.client}", f"redis://{node.client}"):
-        with pytest.raises(flotilla.InvalidRequest, match="endpoint"):
+                      f"https://{node.client}", f"redis://{node.client}",
+                      f"http://ada:secret,@{node.client}"):
+        with pytest.raises(flotilla.InvalidRequest, match="endpoint") as refusal:
             Client(endpoints)
+        assert "secret" not in str(refusal.value)
     monkeypatch.setenv("FLOTILLA_TIMEOUT", "soon")
     with pytest.raises(flotilla.InvalidRequest, match="FLOTILLA_TIMEOUT"):
         Client(node.client)
