@@ -133,8 +133,7 @@ Reply StreamAdd(const Request& request) {
         "ERR The ID specified in XADD is equal or smaller than the target stream top item");
   }
   const std::string element = StreamElement(*id, std::span(words).subspan(at + 1));
-  if (element.size() > request.store.max_value_bytes() + kEntryOverheadMax)
-    return Error("ERR stream entry exceeds maximum allowed size (max-value-size)");
+  if (element.size() > request.store.max_value_bytes() + kEntryOverheadMax) return kEntryTooLong;
 
   stream.Insert(stream.size(), element);
   state.last = *id;

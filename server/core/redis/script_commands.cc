@@ -8,6 +8,7 @@
 
 #include "absl/strings/ascii.h"
 #include "base/decimal.h"
+#include "kv/redis/size_errors.h"
 #include "node/api/errors.h"
 #include "node/requests/permission_check.h"
 #include "server/core/redis/channel_commands.h"
@@ -172,9 +173,11 @@ void RunJob(Client& client, std::vector<scripts::Step> steps,
         client.service.script_cache.Remove(ran[i].script->sha);
     }
     const auto is_command = [](const scripts::Step& step) { return step.script == nullptr; };
-    // Only their slots make these commands run as a job, with its limits.
+    // Only their slots make these commands run as a job, with its limits. Those on replies and on
+    // single commands apply within a slot too.
     if (result.error.code == absl::StatusCode::kInvalidArgument &&
-        std::ranges::all_of(ran, is_command) &&
+        std::ranges::all_of(ran, is_command) && !kv::redis::IsSizeError(ToReply(result.error)) &&
+        !result.error.message.starts_with(scripts::kRepliesTooLarge) &&
         !result.error.message.ends_with(scripts::kHashTagAdvice)) {
       result.error.message += scripts::kHashTagAdvice;
     }

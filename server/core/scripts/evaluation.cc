@@ -194,9 +194,13 @@ class Evaluation::Run final : private kv::redis::CopySource {
     for (size_t i = 1; i < words.size(); ++i) {
       keys.Contains(i) && !keys.is_malformed ? check.Key(words[i]) : check.Value(words[i]);
     }
+    // Redis has no such limits, so scripts are not written to survive half of their writes.
+    had_size_error_ |= !check.ok();
     if (!check.ok()) return Error(absl::StrCat("ERR ", check.Finish().message()));
     if (!keys.is_malformed && !LoadUndeclaredKeys(*command, words)) return {};
-    return RunCommand(*command, std::move(words), resp3);
+    Reply reply = RunCommand(*command, std::move(words), resp3);
+    had_size_error_ |= reply == kv::redis::kTooLong || reply == kv::redis::kEntryTooLong;
+    return reply;
   }
 
   Reply RunCommand(const kv::redis::Command& command, Words words, bool resp3) {
@@ -323,7 +327,7 @@ class Evaluation::Run final : private kv::redis::CopySource {
     } else if (copies_.bytes_handled() + copies_.memory() > kHandledBytesLimit) {
       what = "the commands handle more than 256 MiB";
     } else if (reply_bytes_ > kv::redis::kReplyBytesMax) {
-      what = "the replies exceed 10 MiB";
+      what = kRepliesTooLarge;
     } else {
       return std::nullopt;
     }

@@ -25,6 +25,7 @@ namespace flotilla::server::scripts {
 
 inline constexpr const char* kWrongArityInScript =
     "-ERR Wrong number of args calling Redis command from script\r\n";
+inline constexpr const char* kRepliesTooLarge = "the replies exceed 10 MiB";
 inline constexpr const char* kHashTagAdvice =
     "; a hash tag that puts the keys in one slot lifts this limit";
 

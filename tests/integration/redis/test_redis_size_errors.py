@@ -1,5 +1,7 @@
 """A limit that Redis lacks must not make a transaction lose elements."""
 
+import pytest
+
 from resp import Wire
 
 
@@ -20,3 +22,21 @@ def test_a_size_error_discards_the_transaction(wires: list[Wire]) -> None:
             assert wire.transaction(*commands, ending)[:1] == b"-"
             assert wire.pipeline([["llen", "{t}list"], ["exists", "{t}set", "a", "b"]]) == [
                 b":11\r\n", b":1\r\n"]
+
+
+@pytest.mark.parametrize("store", [
+    "'hset', 'results', job, half .. half", "'set', half, job", "'append', 'log', half",
+    "'xadd', 'events', '*', job, half, 'more', half"])
+def test_a_script_that_cannot_store_its_result_keeps_the_job(wires: list[Wire], store: str) -> None:
+    wires[0].pipeline([["rpush", "jobs", 1], ["set", "log", "x" * 600_000]])
+    script = "local job, half = redis.call('lpop', 'jobs'), redis.call('get', 'log')"
+    assert wires[0]("eval", f"{script} redis.call({store})", 0).startswith(b"-ERR")
+    assert wires[0]("llen", "jobs") == b":1\r\n"
+
+
+def test_no_hash_tag_is_advised_for_a_limit_that_applies_within_a_slot(wires: list[Wire]) -> None:
+    wires[0].pipeline([["set", "a", "x" * 2**20], ["sadd", "b", "x" * 2**20]])
+    reads: list[object] = ["mget", *"a" * 6]
+    for reply in (wires[0].transaction(["copy", "a", "c"], reads, reads),
+                  wires[0].transaction(["copy", "a", "c"], ["srandmember", "b", -11])):
+        assert b"10 MiB" in reply and b"hash tag" not in reply
