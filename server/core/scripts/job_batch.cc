@@ -5,6 +5,7 @@
 #include <string>
 
 #include "base/limit.h"
+#include "kv/cluster_version.h"
 #include "kv/command.h"
 #include "kv/expiry.h"
 #include "kv/redis/key_copies.h"
@@ -311,6 +312,10 @@ void JobBatch::ReturnPermit() {
 
 void JobBatch::CommitEffects() {
   EvaluationResult& result = evaluation_->result();
+  // An older leader could not decode the commit. After this refusal, each job runs alone.
+  const uint32_t version = gateway_.node().cluster_version();
+  if (result.commit.shares.has_value() && version < kv::kVersionWithSharedCommits)
+    return Fail(node::NeedsUpgrade(kv::kVersionWithSharedCommits, version));
   std::vector<kv::Condition>& conditions = result.commit.conditions;
   const size_t most = kv::MaxTxnOperations(*context_.evaluations.limits);
   // No commit can check the keys of a job that has failed for their number.
