@@ -13,6 +13,7 @@ class AnswerBudget {
  public:
   explicit AnswerBudget(size_t max_bytes) : max_bytes_(max_bytes) {}
 
+  size_t max_bytes() const { return max_bytes_; }
   size_t used() const { return used_.load(std::memory_order_relaxed); }
   size_t free() const {
     const size_t used_bytes = used();

@@ -32,7 +32,7 @@ class ByteQueue {
       if (chunks_.empty() || chunks_.back().size() == kChunkBytes) chunks_.emplace_back();
       std::string& chunk = chunks_.back();
       const size_t taken = std::min(bytes.size(), kChunkBytes - chunk.size());
-      if (chunk.size() + taken > kSmallChunkBytes) chunk.reserve(kChunkBytes);
+      if (chunk.size() + taken > kChunkBytes / 4) chunk.reserve(kChunkBytes);
       chunk += bytes.substr(0, taken);
       bytes.remove_prefix(taken);
     }

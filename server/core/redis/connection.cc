@@ -235,6 +235,7 @@ bool RedisConnection::Dispatch(Parsed& parsed) {
   }
   if (GatherPublish(found, parsed)) return true;
   if (!to_publish_.empty()) return false;
+  const bool writes_keys = found.on_keys != nullptr && found.on_keys->Has(kv::redis::kWrites);
   if (found.on_keys != nullptr && !client_.transaction.has_value()) {
     if (BlockingCommand::MayBlock(*found.on_keys, words)) {
       found = {.on_node = &kBlockingCommand};
@@ -258,7 +259,7 @@ bool RedisConnection::Dispatch(Parsed& parsed) {
   } else if (found.on_node->begin == nullptr) {
     AppendReply(WithinBudget(client_, found.on_node->answer(client_, words), /*writes=*/false));
   } else {
-    Begin(*found.on_node, parsed);
+    Begin(*found.on_node, parsed, writes_keys);
   }
   return true;
 }
@@ -313,11 +314,10 @@ Task RedisConnection::Pause() {
   };
 }
 
-void RedisConnection::Begin(const NodeCommand& command, const Parsed& parsed) {
+void RedisConnection::Begin(const NodeCommand& command, const Parsed& parsed, bool writes_keys) {
   const bool is_exec = command.name == "exec";
-  const kv::redis::Command* const on_keys = kv::redis::FindCommand(parsed.words[0]);
-  const bool writes = is_exec || (IsScriptStep(command) && !command.name.ends_with("_ro")) ||
-                      (on_keys != nullptr && on_keys->Has(kv::redis::kWrites));
+  const bool writes =
+      writes_keys || is_exec || (IsScriptStep(command) && !command.name.ends_with("_ro"));
   running_bytes_ = parsed.memory + (is_exec ? TransactionBytes() : 0);
   // An element that has been popped is never replaced by an error.
   const bool blocks = &command == &kBlockingCommand;

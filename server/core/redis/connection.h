@@ -82,7 +82,7 @@ class RedisConnection : public std::enable_shared_from_this<RedisConnection> {
   Reply Refuse(const Parsed& parsed, const Reply& error);
   // Pauses the connection until the returned task runs.
   Task Pause();
-  void Begin(const NodeCommand& command, const Parsed& parsed);
+  void Begin(const NodeCommand& command, const Parsed& parsed, bool writes_keys);
   // Consecutive PUBLISH commands of a pipeline share one round trip to the other nodes.
   bool GatherPublish(const Lookup& found, Parsed& parsed);
   void PublishGathered();

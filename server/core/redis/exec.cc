@@ -20,6 +20,10 @@ namespace {
 // advises a retry, which would repeat a write.
 constexpr const char* kWriteReplyTooLarge =
     "-UNKNOWN the write has run, but the replies exceed 10 MiB\r\n";
+// The shards do not tell which limit it was.
+constexpr const char* kLimitsAcrossSlots =
+    " Its replies may have 10 MiB if a hash tag puts its keys in one slot. Across slots, "
+    "max-command-size limits both its replies and its writes.";
 
 bool StaysIn(const Call& call, sharding::Slot slot) {
   const auto is_in = [slot](const std::string& key) { return sharding::SlotOf(key) == slot; };
@@ -76,6 +80,11 @@ class Execution : public std::enable_shared_from_this<Execution> {
     Call call{.watched = std::move(watched), .is_transaction = true, .resp3 = client_.resp3};
     for (Queued& one : queued_) {
       if (one.found.on_keys == nullptr) continue;
+      if (client_.service.gateway.budget().free() == 0 &&
+          (!one.found.on_keys->Has(kv::redis::kWrites) ||
+           MostBytesReturnedByWrite(client_, *one.found.on_keys, one.words) > 0)) {
+        return done_(OverBudget(/*has_written=*/false));
+      }
       one.parts = Divide(*one.found.on_keys, std::move(one.words));
       one.replies = one.parts.size();
       for (Part& part : one.parts) call.commands.push_back(std::move(part.words));
@@ -100,9 +109,9 @@ class Execution : public std::enable_shared_from_this<Execution> {
   void OnWritten(node::WriteReply reply) {
     if (!reply.error.ok()) return Fail(reply.error);
     if (reply.result.code != kv::ResultCode::kOk) {
-      return done_(Error(
-          std::string("EXECABORT Transaction discarded because it handles too much data.") +
-          (spans_slots_ ? " The limit is higher if a hash tag puts its keys in one slot." : "")));
+      return done_(
+          Error(std::string("EXECABORT Transaction discarded because it handles too much data.") +
+                (spans_slots_ ? kLimitsAcrossSlots : "")));
     }
     if (!reply.result.conditions_held) return done_(kv::redis::NullArray(client_.resp3));
     std::vector<Reply> replies;

@@ -1,5 +1,7 @@
 #include "server/core/redis/node_commands.h"
 
+#include <algorithm>
+
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "node/api/errors.h"
@@ -81,8 +83,23 @@ Reply OverBudget(bool has_written) {
 }
 
 Reply WithinBudget(const Client& client, Reply reply, bool writes) {
-  if (reply.size() <= kSmallReplyBytes || client.service.gateway.budget().free() > 0) return reply;
+  if (reply.size() <= kSmallReplyBytes) return reply;
+  const AnswerBudget& budget = client.service.gateway.budget();
+  if (budget.used() / (writes ? 2 : 1) < budget.max_bytes()) return reply;
   return OverBudget(writes);
+}
+
+size_t MostBytesReturnedByWrite(const Client& client, const kv::redis::Command& command,
+                                const Words& words) {
+  if (!command.Has(kv::redis::kWrites)) return 0;
+  const auto is_get = [](const std::string& option) { return Is(option, "get"); };
+  if (command.name.starts_with("get") ||
+      (command.name == "set" && std::any_of(words.begin() + 3, words.end(), is_get))) {
+    return client.service.options.limits->max_value_bytes;
+  }
+  const bool pops = !command.Has(kv::redis::kGrows) && !command.Has(kv::redis::kBlind) &&
+                    !command.Has(kv::redis::kSetsExpiry);
+  return pops ? kv::redis::kReplyBytesMax : 0;
 }
 
 Reply Ok(Client& /*client*/, const Words& /*words*/) { return kOk; }

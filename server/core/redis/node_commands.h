@@ -49,9 +49,14 @@ Reply Enqueue(Client& client, const Lookup& found, Words words);
 // Clients repeat a command after CLUSTERDOWN and TRYAGAIN, so only one without effect gets those.
 Reply ToReply(const node::Error& error);
 // Returns the reply, or an error in place of a large one while the budget for answers is used up.
-// The gateway checks only reads, and only one at a time.
+// The gateway checks only reads, and only one at a time. The reply to a write may be the only copy
+// of what the write has removed, so it is dropped only at twice the budget.
 Reply WithinBudget(const Client& client, Reply reply, bool writes);
 Reply OverBudget(bool has_written);
+// Returns how much stored data the reply to a write can hold. Unless that is 0, the write must not
+// begin while the budget is used up.
+size_t MostBytesReturnedByWrite(const Client& client, const kv::redis::Command& command,
+                                const Words& words);
 
 Reply Ok(Client& client, const Words& words);
 Reply TimeReply(WallTime now);

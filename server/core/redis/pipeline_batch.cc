@@ -21,12 +21,6 @@ bool IsForLackOfSpace(const node::Error& error) {
          (error.reason == node::Reason::kDiskFull || error.reason == node::Reason::kQuotaExceeded);
 }
 
-// Whether the reply may be the only copy of what the command removes, as that of a pop is.
-bool MayReturnRemovedData(const kv::redis::Command& command) {
-  return command.Has(kv::redis::kWrites) && !command.Has(kv::redis::kGrows) &&
-         !command.Has(kv::redis::kBlind) && !command.Has(kv::redis::kSetsExpiry);
-}
-
 }  // namespace
 
 bool PipelineBatch::HasRoomFor(const Words& words) const {
@@ -37,9 +31,9 @@ bool PipelineBatch::HasRoomFor(const Words& words) const {
 
 bool PipelineBatch::Accepts(const kv::redis::Command& command, const Words& words) const {
   if (!HasRoomFor(words)) return false;
-  // All groups run at once, and a reply that finds the budget used up is replaced by an error.
-  if (groups_.size() > 1 && MayReturnRemovedData(command) &&
-      groups_.size() * kv::redis::kReplyBytesMax > client_.service.gateway.budget().free() / 2) {
+  // All groups run at once, and a write whose reply finds no room cannot be repeated.
+  if (groups_.size() > 1 && groups_.size() * MostBytesReturnedByWrite(client_, command, words) >
+                                client_.service.gateway.budget().free() / 2) {
     return false;
   }
   if (!is_confined_to_slot_ && !command.Has(kv::redis::kEnqueues)) return true;
@@ -58,6 +52,10 @@ size_t PipelineBatch::CallMemoryOf(const kv::redis::Command& command, const Word
 void PipelineBatch::Add(const kv::redis::Command& command, Words words) {
   bytes_ += BytesOf(words);
   Pending& pending = commands_.emplace_back(Pending{.command = &command});
+  if (client_.service.gateway.budget().free() == 0 &&
+      MostBytesReturnedByWrite(client_, command, words) > 0) {
+    return pending.replies.push_back(OverBudget(/*has_written=*/false));
+  }
   if (std::optional<Reply> refusal = Route(client_, command, std::move(words), pending.parts)) {
     return pending.replies.push_back(*std::move(refusal));
   }

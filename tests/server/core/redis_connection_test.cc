@@ -292,7 +292,7 @@ TEST_F(RedisConnectionTest, ClientsThatNeverReadStayWithinTheBudgetAndAreDropped
     Send(connections.emplace_back(Connect()), i % 2 == 0 ? echo : "getex k\n");
   EXPECT_LT(gateway_.budget().used(), kAnswerBytes + 300'000);
   EXPECT_THAT(ReadReplies(connections[58]), StartsWith("-TRYAGAIN"));
-  EXPECT_THAT(ReadReplies(connections[59]), StartsWith("-UNKNOWN"));
+  EXPECT_THAT(ReadReplies(connections[59]), StartsWith("-TRYAGAIN"));
   for (const Connection& connection : connections) {
     if (Wait(connection, RedisConnection::kStallSeconds + 1).has_value()) connection->Abort();
   }
