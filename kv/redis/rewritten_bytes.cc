@@ -25,8 +25,12 @@ bool IsReadCommand(const Words& words) {
   return command != nullptr && !command->Has(kWrites);
 }
 
-// For a move between lists, returns the read of the element that it would write again.
+bool IsSetMove(const Words& words) { return words.size() == 4 && words[0] == "smove"; }
+
+// For a move, returns the read of the element that it would write again. SMOVE names its element,
+// but a trial read needs a command.
 std::optional<Words> ReadOfMovedElement(const Words& words) {
+  if (IsSetMove(words)) return Words{"exists", words[1]};
   const Command* const command = words.size() < 3 ? nullptr : FindCommand(words[0]);
   if (command == nullptr || !command->Has(kMoves)) return std::nullopt;
   const bool names_ends = words.size() > 4;
@@ -115,6 +119,7 @@ std::optional<uint64_t> BytesRewrittenBy(const Call& call, std::span<const Reply
                                          uint64_t unix_ms) {
   uint64_t bytes = 0;
   for (const Words& words : call.commands) {
+    if (IsSetMove(words)) bytes += words[3].size();
     const Command* const command = CommandThatSetsExpiry(words);
     if (command == nullptr) continue;
     // A read stops early once it has handled too much.

@@ -127,5 +127,13 @@ TEST_F(Collections, AFullDiskMeasuresAMoveByItsElement) {
   EXPECT_EQ(redis::TrialReadFor(redis::RewritesBySlot(move).at(0), 0).call.commands, expected);
 }
 
+TEST_F(Collections, AFullDiskMeasuresASetMoveByItsMember) {
+  const std::vector<redis::Call> calls =
+      redis::RewritesBySlot({{{"smove", x_, x_, std::string(100'000, 'm')}}});
+  ASSERT_EQ(calls.size(), 1U);
+  EXPECT_TRUE(other_.TryRead({.operation = redis::TrialReadFor(calls[0], 0)}).ok());
+  EXPECT_GE(redis::BytesRewrittenBy(calls[0], {}, 0), 100'000U);
+}
+
 }  // namespace
 }  // namespace flotilla::kv
