@@ -212,7 +212,7 @@ void KeyCopies::FetchField(CollectionCopy& copy, const std::string& name) {
   } else {
     const std::string prefix(IsTreeType(copy.head.type) ? 1 : 0, kMemberFieldPrefix);
     for (const std::string& guess : source_.GuessFields(name.substr(prefix.size()), count))
-      add(prefix + guess);
+      add(prefix.empty() ? guess : MemberField(guess));
   }
   copy.read_ahead.Spend(asked.fields.size() - 1);
   FetchPart(asked);

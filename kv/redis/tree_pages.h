@@ -36,7 +36,7 @@ struct PageEntry {
 
 void PutPageEntry(std::string& out, const PageEntry& entry);
 
-// Most of a command's time goes to scanning pages, so short numbers are decoded without a call.
+// Every command scans pages, so short numbers are decoded without a call.
 [[gnu::always_inline]] inline uint64_t TakePageNumber(Decoder& in) {
   const std::string_view rest = in.rest();
   uint64_t value = 0;
