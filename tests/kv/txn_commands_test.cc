@@ -185,6 +185,8 @@ TEST_F(TxnCommands, AnIntersectionExaminesLittleBeyondItsLimit) {
   for (int i = 0; i < 260; ++i)
     Ask({"zadd", x_, std::to_string(i), std::to_string(i) + std::string(70'000, 'm')});
   EXPECT_EQ(Ask({"zintercard", "2", x_, x_, "limit", "130"}), ":130\r\n");
+  // About 240 members fit the limit on work, and batches that kept doubling would pass it.
+  EXPECT_EQ(Ask({"zintercard", "2", x_, x_, "limit", "230"}), ":230\r\n");
 }
 
 TEST_F(TxnCommands, ACopyAsksForLessIfTheAnswerIsTooLarge) {

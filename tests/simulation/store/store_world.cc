@@ -300,6 +300,7 @@ constexpr std::string_view kRareSituations =
     "expiry.outage expiry.wrong_clock_after_outage expiry.wrong_clock_before_outage "
     "lease.key_expired lease.loss_checked lock.waiter_woken log.scrub_finished "
     "log.snapshot_installed nemesis.clock redis.hash_paged redis.keys_reserved "
+    "redis.reply_too_large "
     "redis.split_with_reservation redis.watch_broke redis.watch_held snapshot.hold_lapsed "
     "snapshot.hold_met_locks snapshot.split_with_hold snapshot.turn_shared snapshot.write_waited "
     "txn.aborted txn.answer_refused_by_session txn.answer_replayed txn.answered_without_writes "

@@ -12,6 +12,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "flotilla/v1/kv.pb.h"
@@ -207,6 +208,9 @@ void SendAtomicAcrossSlots(Caller& caller, RedisClient& client) {
   });
 }
 
+// No reply has room for so many fields, however small the hash is.
+constexpr char kTooManyFields[] = "-9999999";
+
 // MULTI and EXEC, perhaps after WATCH.
 class RedisTransaction : public std::enable_shared_from_this<RedisTransaction> {
  public:
@@ -231,6 +235,8 @@ class RedisTransaction : public std::enable_shared_from_this<RedisTransaction> {
  private:
   // The positions between which each key was first watched.
   using Watched = std::map<std::string, std::pair<size_t, size_t>>;
+
+  bool ReadsTooMuch() const { return commands_[0].back() == kTooManyFields; }
 
   void GiveUp() {
     client_.Close();
@@ -268,8 +274,11 @@ class RedisTransaction : public std::enable_shared_from_this<RedisTransaction> {
       const auto is_refused = [](const std::string& one) {
         return EndingOfReply(one) == Ending::kRefused || EndingOfReply(one) == Ending::kDenied;
       };
-      const bool is_discarded = ending < 2 || (reply.starts_with("-EXECABORT") &&
-                                               std::ranges::any_of(replies, is_refused));
+      const bool is_too_large = ReadsTooMuch() && absl::StrContains(reply, "too much data");
+      if (is_too_large) caller_.context.run.record.Mark("redis.reply_too_large");
+      const bool is_discarded =
+          ending < 2 || is_too_large ||
+          (reply.starts_with("-EXECABORT") && std::ranges::any_of(replies, is_refused));
       const bool is_nil = reply == (client_.resp3() ? "_\r\n" : "*-1\r\n");
       if (is_nil) request->access().needs.clear();
       const bool is_served =
@@ -281,14 +290,19 @@ class RedisTransaction : public std::enable_shared_from_this<RedisTransaction> {
       if (is_served && !watched_.empty())
         caller_.context.run.record.Mark(is_nil ? "redis.watch_broke" : "redis.watch_held");
       Record(*request, is_served ? std::optional(RespItems(reply)) : std::nullopt, is_nil);
-      if (!is_served) return GiveUp();
+      if (!is_served && !is_too_large) return GiveUp();
       caller_.done(true);
     });
   }
 
   void Record(Request& request, const std::optional<Replies>& replies, bool is_nil) const {
     const Step step = [commands = RunCommands(commands_, replies, {client_.resp3()}),
-                       watched = watched_, has_failed = has_failed_watch_, is_nil](StepRun& run) {
+                       watched = watched_, has_failed = has_failed_watch_, is_nil,
+                       sampled = ReadsTooMuch() ? commands_[0][1] : ""](StepRun& run) {
+      if (!sampled.empty()) {
+        const ModelKey* const key = run.Find(sampled);
+        run.Expect(key == nullptr || key->fields.type != kv::ValueType::kHash);
+      }
       bool may_run = !has_failed;
       bool may_abort = false;
       for (const auto& [name, positions] : watched) {
@@ -324,6 +338,14 @@ void SendTransaction(Caller& caller, RedisClient& client) {
   std::vector<std::string> watched(caller.random.Chance(1, 2) ? 0 : caller.random.Between(1, 3));
   for (std::string& key : watched) key = draws.AnyKey();
   std::make_shared<RedisTransaction>(caller, client, commands)->Watch(watched);
+}
+
+// If the first key is a hash, no shard may commit, even if that of the hash only reads.
+void ReadTooMuchAndWrite(Caller& caller, RedisClient& client) {
+  CommandDraws draws = caller.DrawAtomic();
+  std::vector<Words> commands = {draws.Expand("hrandfield H"), draws.Expand("set,A,V|del,H")};
+  commands[0].push_back(kTooManyFields);
+  std::make_shared<RedisTransaction>(caller, client, commands)->Watch({});
 }
 
 void ExpireCrowd(Caller& caller, RedisClient& client) {
@@ -534,6 +556,7 @@ std::vector<Action> RedisActions() {
       {"pipeline on the cluster port", kRedis, 4, SendToClusterPort},
       {"command across slots", kRedis, 6, WithRedis(SendAcrossSlots)},
       {"MULTI", kRedis, 20, WithRedis(SendTransaction)},
+      {"MULTI with too large a reply", kCollections, 2, WithRedis(ReadTooMuchAndWrite)},
       {"MULTIs on the same keys", kRedis, 1, Concurrently(WithRedis(SendOnCommonKeys<false>))},
       {"scripts on the same keys", kScripts, 1, Concurrently(WithRedis(SendOnCommonKeys<true>))},
       {"mass expiry", kManyKeys, 1, WithRedis(ExpireCrowd)},
