@@ -97,8 +97,6 @@ class TrimOptions {
 Reply StreamAdd(const Request& request) {
   // An entry has room for one value of the greatest size, and for a few short ones.
   constexpr size_t kEntryOverheadMax = 1024;
-  // An export cannot divide an entry, and import limits the strings in one record.
-  constexpr size_t kEntryFieldsMax = 32'768;
   const Words& words = request.words;
   TrimOptions options;
   size_t at = 2;
@@ -111,8 +109,8 @@ Reply StreamAdd(const Request& request) {
   if (!id.has_value()) return kInvalidStreamId;
   if (std::optional<Reply> error = options.Check(/*must_trim=*/false)) return *error;
   if (at + 3 > words.size() || (words.size() - at) % 2 == 0) return WrongArity(request.name());
-  if ((words.size() - at) / 2 > kEntryFieldsMax)
-    return Error("ERR a stream entry can have at most " + std::to_string(kEntryFieldsMax) +
+  if ((words.size() - at) / 2 > Stream::kEntryFieldsMax)
+    return Error("ERR a stream entry can have at most " + std::to_string(Stream::kEntryFieldsMax) +
                  " fields");
   if (!takes_sequence && id == StreamId())
     return Error("ERR The ID specified in XADD must be greater than 0-0");
