@@ -2,10 +2,12 @@
 #ifndef FLOTILLA_STORAGE_LEVELDB_LEVELDB_LAYOUTS_H_
 #define FLOTILLA_STORAGE_LEVELDB_LEVELDB_LAYOUTS_H_
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <set>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "leveldb/db.h"
@@ -15,6 +17,9 @@ namespace flotilla::storage {
 
 // Inside LevelDB, a row's key is followed by its sequence number and kind.
 inline constexpr size_t kKeyTrailerBytes = 8;
+inline std::string_view WithoutTrailer(std::string_view key) {
+  return {key.data(), key.size() - std::min(key.size(), kKeyTrailerBytes)};
+}
 
 struct LevelDBSnapshotLayout {  // SnapshotImpl
   void* vtable;

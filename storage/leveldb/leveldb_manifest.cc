@@ -113,11 +113,6 @@ enum EditTag : uint64_t {
   kPrevLogNumber = 9,
 };
 
-// Behind a key there are its sequence number and kind.
-std::string WithoutTrailer(std::string_view key) {
-  return std::string(key.substr(0, key.size() - std::min(key.size(), kKeyTrailerBytes)));
-}
-
 void ApplyNewFile(Decoder& in, std::map<uint64_t, ManifestTable>& tables) {
   const uint64_t level = in.Varint();
   const uint64_t number = in.Varint();
@@ -127,8 +122,8 @@ void ApplyNewFile(Decoder& in, std::map<uint64_t, ManifestTable>& tables) {
   if (!in.ok()) return;
   tables[number] = {.bytes = size,
                     .level = level,
-                    .first_key = WithoutTrailer(smallest),
-                    .last_key = WithoutTrailer(largest),
+                    .first_key = std::string(WithoutTrailer(smallest)),
+                    .last_key = std::string(WithoutTrailer(largest)),
                     .first_key_crc32c = Crc32c(smallest)};
 }
 

@@ -9,6 +9,7 @@
 
 #include "leveldb/iterator.h"
 #include "storage/leveldb/leveldb_layouts.h"
+#include "storage/leveldb/leveldb_status.h"
 #include "storage/leveldb/memory_only.h"
 #include "storage/leveldb/skipped_rows.h"
 
@@ -65,10 +66,7 @@ class MeteredIterator final : public leveldb::Iterator {
     }
   }
 
-  std::string_view UserKey() const {
-    const leveldb::Slice whole = key();
-    return {whole.data(), whole.size() > kKeyTrailerBytes ? whole.size() - kKeyTrailerBytes : 0};
-  }
+  std::string_view UserKey() const { return WithoutTrailer(ToView(key())); }
 
   const std::unique_ptr<leveldb::Iterator> rows_;
   Walk* const walk_;
