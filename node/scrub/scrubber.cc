@@ -238,6 +238,12 @@ void Scrubber::JudgeWhenAnswered() {
   const bool are_enough =
       digests.contains(self_) &&
       raft::IsQuorum(configuration, [&](ReplicaId id) { return answered.contains(id); });
+  // Waiting for a learner's snapshot would delay the alarm until its move has ended, and has
+  // perhaps removed the only sound replica.
+  for (const raft::PeerProgress& peer : port_.core.Status().peers) {
+    if (!is_divergent_ && !peer.is_voter && peer.snapshot_pending)
+      leader_->silent.insert(peer.member);
+  }
   const bool are_all = std::ranges::includes(leader_->silent, missing);
   if (!(are_enough && are_all) && Now() < leader_->pending_page->deadline) return;
   leader_->silent = std::move(missing);

@@ -89,7 +89,7 @@ class Scrubber {
     std::optional<PendingPage> pending_page;
     // Each member's newest report. It may come before the leader has applied its entry.
     std::map<raft::Member, DigestReport> reports;
-    // These have let a page time out. The leader waits for them again once they answer.
+    // These have missed a page. The leader waits for them again once they answer.
     std::set<raft::Member> silent;
     MonoTime remind_at;
     // Whether this leader began `pass` at the first row.

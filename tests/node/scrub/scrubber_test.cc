@@ -23,16 +23,18 @@ std::string Key(int number) { return "k" + std::to_string(100 + number); }
 class Scrub : public ::testing::Test {
  protected:
   void Start(Duration interval = seconds(20), uint64_t bytes_per_second = 0) {
-    rig_.emplace(30, 3, 3, [=, this](NodeOptions& options) {
+    rig_.emplace(30, machines_, 3, [=, this](NodeOptions& options) {
       options.scrub_interval = compares_ ? interval : Duration::zero();
       options.supported_version = version_;
       options.scrub_page_bytes = 300;  // four keys
       options.scrub_bytes_per_second = bytes_per_second;
       if (trims_logs_) options.flush_log_entries = options.compact_log_entries = 4;
+      if (has_slow_snapshots_)
+        options.snapshot_bytes_per_second = options.snapshot_chunk_bytes = 10;
       // Followers apply at once, so that their rows move on while a digest waits.
       options.gather_for = Duration::zero();
     });
-    rig_->StartAll();
+    for (const uint64_t id : {1, 2, 3}) rig_->Start(id);
     ASSERT_TRUE(rig_->AwaitLeader());
     for (int i = 0; i < kKeys; ++i) ASSERT_TRUE(rig_->Put(Leader(), Key(i), "sound").error.ok());
     ASSERT_TRUE(rig_->RunUntil([&] { return rig_->Converged(); }));
@@ -138,6 +140,8 @@ class Scrub : public ::testing::Test {
     return progress;
   }
 
+  uint64_t machines_ = 3;
+  bool has_slow_snapshots_ = false;
   bool trims_logs_ = false;
   bool compares_ = true;
   uint32_t version_ = kv::kNewestClusterVersion;
@@ -277,6 +281,21 @@ TEST_F(Scrub, NobodyIsReplacedByACopyOfALeaderThatDiffersLater) {
   Tamper(Follower(), Key(1), "wrong");
   Tamper(Leader(), Key(kKeys - 1), "wrong");
   ExpectAlarmAndNoRepair();
+}
+
+TEST_F(Scrub, TheAlarmDoesNotWaitForTheSnapshotOfALearner) {
+  machines_ = 4;
+  has_slow_snapshots_ = true;
+  Start(Duration::zero());
+  Tamper(Follower(), Key(9), "wrong");
+  rig_->Start(4);
+  ASSERT_TRUE(rig_->RunUntil([&] { return rig_->node(4)->Status().phase == NodePhase::kServing; }));
+  rig_->node(Leader())->ChangeMembership(kScrubbedShard, {.add_learners = {NodeId(4)}},
+                                         [](const absl::Status&) {});
+  ASSERT_TRUE(AwaitLogged("snapshot_receive_started"));
+  ASSERT_TRUE(rig_->node(Leader())->Scrub(kScrubbedShard, LogIndex()).ok());
+  EXPECT_TRUE(rig_->RunUntil([&] { return IsAlarmOn(); }, seconds(1)));
+  EXPECT_EQ(Logged("snapshot_installed"), 0);
 }
 
 TEST_F(Scrub, TwoThatDifferWaitForTheThird) {
