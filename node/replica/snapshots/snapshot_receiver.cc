@@ -20,10 +20,12 @@ FLOTILLA_LIMIT(Duration, kSlotKept, 15s, 3s);
 FLOTILLA_LIMIT(Duration, kFirstPatience, 1500ms, 750ms);
 
 // The last free space is reserved for existing replicas.
-absl::Status CheckSpace(Disk& disk, const std::string& dir, uint64_t least) {
-  FLOTILLA_ASSIGN_OR_RETURN(const uint64_t free, disk.FreeBytes(dir));
-  if (free >= least) return absl::OkStatus();
-  return absl::ResourceExhaustedError("the disk is full: " + std::to_string(free) + " bytes free");
+absl::Status CheckSpace(Disk& disk, const NodeOptions& options, uint64_t bytes) {
+  FLOTILLA_ASSIGN_OR_RETURN(const uint64_t free, disk.FreeBytes(options.data_dir));
+  const uint64_t needed = bytes + options.disk_reserve_bytes / 2;
+  if (free >= needed) return absl::OkStatus();
+  return absl::ResourceExhaustedError("the disk is full: " + std::to_string(free) +
+                                      " bytes free, " + std::to_string(needed) + " needed");
 }
 
 }  // namespace
@@ -104,8 +106,8 @@ void SnapshotReceiver::StartWriting() {
   auto status = std::make_shared<absl::Status>();
   bulk_->Run(
       [disk = &context_.env.disk, dir, writer = transfer_->writer, status,
-       root = context_.options.data_dir, least_free = context_.options.disk_reserve_bytes / 2] {
-        *status = CheckSpace(*disk, root, least_free);
+       &options = context_.options, bytes = transfer_->manifest.TotalBytes()] {
+        *status = CheckSpace(*disk, options, bytes);
         if (status->ok()) *status = disk->RemoveTree(dir);
         if (status->ok()) *status = writer->Start();
       },
@@ -127,8 +129,11 @@ void SnapshotReceiver::OnData(SnapshotData data) {
   auto chunk = std::make_shared<storage::SnapshotChunk>(
       storage::SnapshotChunk{data.offset, std::move(data.data), data.crc32c});
   bulk_->Run(
-      [writer = transfer_->writer, chunk, status, written] {
-        *status = writer->Write(*chunk);
+      [disk = &context_.env.disk, &options = context_.options, writer = transfer_->writer, chunk,
+       status, written] {
+        // Other transfers and writes may have taken the space since the start.
+        *status = CheckSpace(*disk, options, chunk->data.size());
+        if (status->ok()) *status = writer->Write(*chunk);
         *written = writer->written();
       },
       lifetime_.Guard(

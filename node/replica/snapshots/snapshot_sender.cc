@@ -42,6 +42,11 @@ SnapshotSender::~SnapshotSender() {
 }
 
 void SnapshotSender::Start(const raft::SnapshotRequest& request) {
+  const auto backoff = backoffs_.find(request.to.replica);
+  if (backoff != backoffs_.end() && context_.env.clock.Now() < backoff->second.until) {
+    // The core asks again after the next heartbeat.
+    return finished_(request.to, request.term, /*ok=*/false, LogIndex());
+  }
   if (Transfer* known = FindTo(request.to.node); known != nullptr) {
     const bool same_peer = known->to == request.to;
     const bool paused = known->paused_since.has_value();
@@ -192,7 +197,7 @@ void SnapshotSender::OnAnswer(const SnapshotAnswer& answer) {
     case SnapshotAnswer::Kind::kInstalled:
       return Finish(answer.transfer, /*ok=*/true);
     case SnapshotAnswer::Kind::kRefused:
-      return Finish(answer.transfer, /*ok=*/false);
+      return FailAndBackOff(answer.transfer);
     case SnapshotAnswer::Kind::kWait:
       transfer->silent_since = context_.env.clock.Now();
       return;
@@ -221,6 +226,7 @@ void SnapshotSender::OnContinue(Transfer& transfer, uint64_t offset) {
 
 void SnapshotSender::Tick(const raft::Configuration& members) {
   const MonoTime now = context_.env.clock.Now();
+  std::erase_if(backoffs_, [&](const auto& one) { return !members.IsMember(one.first); });
   std::vector<uint64_t> silent;
   std::vector<uint64_t> forgotten;
   for (auto& [id, transfer] : transfers_) {
@@ -289,10 +295,20 @@ void SnapshotSender::Pause(uint64_t id) {
   context_.host.RequestTurn(group_);
 }
 
+// Each attempt reads the whole state, and a full disk fails them all.
+void SnapshotSender::FailAndBackOff(uint64_t id) {
+  FLOTILLA_LIMIT(Duration, kFirstRetryDelay, 100ms, 10ms);
+  FLOTILLA_LIMIT(Duration, kLongestRetryDelay, 5s, 500ms);
+  Backoff& backoff = backoffs_[Find(id)->to.replica];
+  backoff.until = context_.env.clock.Now() + backoff.next_delay;
+  backoff.next_delay = std::clamp(2 * backoff.next_delay, kFirstRetryDelay, kLongestRetryDelay);
+  Finish(id, /*ok=*/false);
+}
+
 // A read error may be transient. But a leader whose state stays unreadable would leave its peers
 // behind for good, so after several failures it stops and they repair it.
 void SnapshotSender::GiveUp(uint64_t id, const absl::Status& why) {
-  Finish(id, /*ok=*/false);
+  FailAndBackOff(id);
   if (absl::IsDataLoss(why) && ++unreadable_ >= kAttempts) damaged_(why);
 }
 
@@ -307,7 +323,10 @@ void SnapshotSender::Finish(uint64_t id, bool ok) {
                                                       {"ok", ok},
                                                       {"index", index}});
   checkpoints_.Remove(transfer.dir);
-  if (ok) unreadable_ = 0;
+  if (ok) {
+    unreadable_ = 0;
+    backoffs_.erase(transfer.to.replica);
+  }
   // The core heard of the pause, and may have asked for the next one since.
   if (!transfer.paused_since.has_value()) finished_(transfer.to, transfer.term, ok, index);
   context_.host.RequestTurn(group_);

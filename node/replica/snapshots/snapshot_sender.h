@@ -103,6 +103,11 @@ class SnapshotSender {
     bool running() const { return ticket.granted() && manifest.has_value(); }
   };
 
+  struct Backoff {
+    MonoTime until;
+    Duration next_delay{0};
+  };
+
   Transfer* Find(uint64_t id);
   Transfer* FindTo(NodeId node);
   void Queue(Transfer& transfer);
@@ -118,6 +123,7 @@ class SnapshotSender {
   void Resume(Transfer& transfer, Term term);
   void Pause(uint64_t id);
   void Finish(uint64_t id, bool ok);
+  void FailAndBackOff(uint64_t id);
   void GiveUp(uint64_t id, const absl::Status& why);
 
   const ShardId group_;
@@ -132,6 +138,8 @@ class SnapshotSender {
   CheckpointMaker checkpoints_;
   // At most one to each node.
   std::map<uint64_t, Transfer> transfers_;
+  // For the members whose last transfer has failed.
+  std::map<ReplicaId, Backoff> backoffs_;
   Lifetime lifetime_;
 };
 

@@ -391,6 +391,31 @@ TEST(SnapshotLimits, ASendToADeadNodeGivesItsSlotToOneThatWaits) {
   EXPECT_TRUE(rig.RunUntil([&] { return watch.pieces().back().transfer != first; }, seconds(3)));
 }
 
+TEST(SnapshotLimits, ASnapshotThatDoesNotFitIsNotSentAndIsOfferedRarely) {
+  NodeRig rig(8, 3, 3, SlowSnapshots);
+  const uint64_t follower = LeaveAFollowerBehind(rig);
+  const SnapshotWatch watch(rig);
+  rig.Start(follower);
+  ASSERT_TRUE(rig.RunUntil([&] { return watch.bytes() > 2 * kWindow; }));
+  simulation::SimDisk& disk = rig.machine(follower).disk();
+  const auto run_with_room = [&](uint64_t bytes, Duration time) {
+    const auto keep_room = [&] {
+      disk.SetCapacity(disk.UsedBytes() + NodeOptions().disk_reserve_bytes / 2 + bytes);
+      return false;
+    };
+    rig.RunUntil(keep_room, time);
+  };
+  run_with_room(0, seconds(2));
+  EXPECT_GT(rig.logged().Count("snapshot_receive_failed"), 0);
+
+  const uint64_t sent = watch.bytes();
+  run_with_room(watch.size_of(ShardId(1)) / 2, seconds(20));
+  EXPECT_EQ(watch.bytes(), sent);
+  EXPECT_LE(rig.logged().Count("snapshot_send_started"), 15);
+  disk.SetCapacity(UINT64_MAX);
+  EXPECT_TRUE(rig.RunUntil([&] { return rig.Converged(); }));
+}
+
 TEST(SnapshotLimits, AReceiverTakesNoMoreThanItsLimitAndForgetsNobody) {
   NodeRig rig(8, 3, 3, [](NodeOptions& options) {
     SlowSnapshots(options);

@@ -91,6 +91,26 @@ TEST(NodeSplit, BothHalvesServeOnAllMembers) {
   EXPECT_EQ(rig.Get(2, Upper(1)), "up");
 }
 
+TEST(NodeSplit, WaitsUntilAMajorityHasRoomToRewriteTheShard) {
+  NodeRig rig(1);
+  rig.StartAll();
+  ASSERT_TRUE(PutAt(rig, kParent, Lower(), std::string(600'000, 'v')).error.ok());
+  const auto splits_with_room = [&](uint64_t bytes) {
+    for (const uint64_t id : {1, 2}) {
+      simulation::SimDisk& disk = rig.machine(id).disk();
+      disk.SetCapacity(disk.UsedBytes() + NodeOptions().disk_reserve_bytes / 2 + bytes);
+    }
+    return rig.RunUntil([&] { return rig.LeaderOf(kChild) != 0; }, seconds(5));
+  };
+  // The nodes first release their logs, which makes more room.
+  for (int i = 0; i < 2; ++i) ASSERT_FALSE(splits_with_room(0));
+  rig.node(rig.LeaderOf())
+      ->SplitShard(kParent, {.child = kChild, .at = kMiddle, .shard_version = 1},
+                   [](const absl::Status&) {});
+  EXPECT_FALSE(splits_with_room(300'000));
+  EXPECT_TRUE(splits_with_room(3'000'000));
+}
+
 TEST(NodeSplit, AStoppingLeaderPrefersAMemberThatHasFinishedTheSplit) {
   for (const uint64_t offset : {0, 1}) {
     NodeRig rig(1);
