@@ -4,7 +4,9 @@
 #include <chrono>
 #include <utility>
 
+#include "base/limit.h"
 #include "node/api/errors.h"
+#include "node/replica/log/memtable_budget.h"
 
 namespace flotilla::node {
 
@@ -35,7 +37,13 @@ DiskMonitor::DiskMonitor(ReplicaContext& context, HostState& state, const Replic
   OnSpaceChecked(env_.disk.FreeBytes(context.options.data_dir));
 }
 
-void DiskMonitor::CheckSpace() {
+void DiskMonitor::CheckSpaceWhenDue() {
+  FLOTILLA_LIMIT(uint64_t, kTicksBetweenDiskChecks, 10, 1);
+  // In the usual interval, fast writers could use up the whole reserve.
+  const bool is_nearly_low =
+      !state_.disk_low && RoomOnTightDisk(context_.options, state_.free_disk_bytes).has_value();
+  if (state_.ticks % kTicksBetweenDiskChecks != 0 && !is_nearly_low) return;
+  if (std::exchange(is_checking_space_, true)) return;
   auto free_bytes = std::make_shared<absl::StatusOr<uint64_t>>();
   sequence_->Run([disk = &env_.disk, path = context_.options.data_dir,
                   free_bytes] { *free_bytes = disk->FreeBytes(path); },
@@ -43,6 +51,7 @@ void DiskMonitor::CheckSpace() {
 }
 
 void DiskMonitor::OnSpaceChecked(absl::StatusOr<uint64_t> free_bytes) {
+  is_checking_space_ = false;
   if (!free_bytes.ok()) return;
   state_.free_disk_bytes = *free_bytes;
   const uint64_t reserve = context_.options.disk_reserve_bytes;
@@ -50,8 +59,15 @@ void DiskMonitor::OnSpaceChecked(absl::StatusOr<uint64_t> free_bytes) {
   // have yet to flush, so it hands out only a part of the rest.
   state_.rewrite_bytes_max = (*free_bytes - std::min(*free_bytes, reserve / 8 * 3)) / 8;
   context_.pacing.rewritten_bytes = 0;
+  // The log frees nothing until the memtables are flushed. The reserve has room for only so much of
+  // them, because deletes and compactions need the rest.
+  uint64_t unflushed = 0;
+  for (const auto& [shard, replica] : replicas_.running()) {
+    unflushed += replica->trimmer().UnflushedBytes();
+  }
+  const uint64_t needed = reserve + unflushed - std::min(unflushed, reserve / 4);
   // Leaderships move when this changes. The margin keeps them from following every compacted file.
-  const bool low = *free_bytes < (state_.disk_low ? reserve + reserve / 8 : reserve);
+  const bool low = *free_bytes < (state_.disk_low ? needed + reserve / 8 : needed);
   if (low == state_.disk_low) return;
   state_.disk_low = low;
   if (low) {

@@ -22,8 +22,8 @@ class DiskMonitor {
   DiskMonitor(ReplicaContext& context, HostState& state, const ReplicaTable& replicas,
               const ShardLocator& locator);
 
-  void CheckSpace();
-  // Call this on every tick, with the running replicas.
+  // Call these two on every tick, the second with the running replicas.
+  void CheckSpaceWhenDue();
   void CheckHealth(const std::vector<std::shared_ptr<Replica>>& replicas);
 
  private:
@@ -36,6 +36,7 @@ class DiskMonitor {
   const ShardLocator& locator_;
   // The check of the free space has its own sequence, because bulk work may take minutes.
   std::unique_ptr<Sequence> sequence_;
+  bool is_checking_space_ = false;
   DiskProbe probe_;
   Lifetime lifetime_;
 };

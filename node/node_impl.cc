@@ -15,8 +15,7 @@ namespace flotilla::node {
 
 namespace {
 
-// The node checks the free space and the log's budget this often.
-FLOTILLA_LIMIT(uint64_t, kTicksBetweenDiskChecks, 10, 1);
+// The node checks the log's budget this often.
 FLOTILLA_LIMIT(uint64_t, kTicksBetweenLogChecks, 5, 1);
 FLOTILLA_LIMIT(uint64_t, kTicksBetweenSavings, 40, 4);
 // The node retries failed foundings (a full disk) this often, and asks leaders to replace its
@@ -253,7 +252,7 @@ void NodeImpl::Tick() {
   replicas_->ReopenFailed();
   if (may_have_changed) replicas_->KeepMemoryBudgets();
   was_ready_ = was_ready_ || Ready();
-  if (state_.ticks % kTicksBetweenDiskChecks == 0) disk_->CheckSpace();
+  disk_->CheckSpaceWhenDue();
   if (state_.ticks % kTicksBetweenLogChecks == 0) {
     for (const ShardId shard : log_->GroupsPinningOldest()) replicas_->ShrinkLogOf(shard);
   }

@@ -242,9 +242,12 @@ void ReplicaTable::ShrinkLogOf(ShardId shard) {
 
 // When the disk is full, the log first gives back the entries that it keeps for convenience.
 void ReplicaTable::SaveLogSpace() {
-  // A log without space for its next segment refuses deletes until it can reuse an old one.
-  const uint64_t segments = context_.log.Status().disk_full ? 1 : 2;
-  if (context_.log.Status().bytes <= segments * context_.options.log.segment_bytes) return;
+  const storage::LogStatus log = context_.log.Status();
+  // A few bytes are not worth a flush of every shard. But a log without space for its next segment
+  // refuses deletes until it can reuse an old one.
+  const uint64_t few_bytes =
+      std::min(context_.options.log.segment_bytes, context_.options.disk_reserve_bytes / 8);
+  if (log.closed_bytes <= (log.disk_full ? 0 : few_bytes)) return;
   for (const auto& [shard, replica] : running_) ShrinkLogOf(shard);
   for (const auto& [shard, lowest] : lowest_allowed_) {
     if (!running_.contains(shard)) ShrinkLogOf(shard);

@@ -149,6 +149,8 @@ struct LogStatus {
   // More than LogOptions::max_queued_bytes wait for the disk. The owner should refuse new work.
   bool overloaded = false;
   uint64_t bytes = 0;  // of live segments
+  // Of those before the newest, which are the ones that can be released.
+  uint64_t closed_bytes = 0;
   uint64_t queued_bytes = 0;
   Lsn durable_lsn;
   // When the batch that is being written went to the disk.

@@ -33,7 +33,7 @@ struct GarbageLimit {
   uint64_t for_writes_bytes = 0;
   // The disk is nearly full, so each part with garbage worth mentioning is rewritten.
   bool is_urgent = false;
-  // A view holds all the garbage, so the pass only measures.
+  // A view or a checkpoint holds all the garbage, so the pass only measures.
   bool is_held = false;
 };
 
@@ -42,7 +42,7 @@ struct ReclaimResult {
     kWithinLimit,
     kReclaimed,
     kInVain,  // the garbage is still there
-    kPutOff,  // the engine lacks room or has failed, or a view holds the garbage
+    kPutOff,  // the engine lacks room or has failed, or the garbage is held
   };
   Kind kind = Kind::kWithinLimit;
   Duration measuring{0};                   // what the first measurement took

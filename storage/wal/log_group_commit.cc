@@ -364,6 +364,7 @@ LogStatus GroupCommitLog::Status() const {
   return {.disk_full = writer_.disk_full(),
           .overloaded = queued > options_.max_queued_bytes,
           .bytes = segments_.bytes(),
+          .closed_bytes = segments_.empty() ? 0 : segments_.bytes() - segments_.newest().file_bytes,
           .queued_bytes = queued,
           .durable_lsn = writer_.durable_lsn(),
           .writing_since = writer_.writing_since()};

@@ -24,6 +24,8 @@ FLOTILLA_LIMIT(uint64_t, kLargeBatchBytes, 32 << 10, 1);
 FLOTILLA_LIMIT(uint64_t, kFirstSegmentBytes, 4 << 20, 16 << 10);
 // The minimum size when space is short.
 FLOTILLA_LIMIT(uint64_t, kLeastSegmentBytes, 64 << 10, 16 << 10);
+// The size of a spare when space is short. It lets deletes go on if others take all free space.
+FLOTILLA_LIMIT(uint64_t, kShortSpareBytes, 1 << 20, 16 << 10);
 FLOTILLA_LIMIT(Duration, kSpaceRetryDelay, 1s, 50ms);
 
 absl::Status ZeroFill(File& file, uint64_t from, uint64_t to) {
@@ -35,6 +37,24 @@ absl::Status ZeroFill(File& file, uint64_t from, uint64_t to) {
     from += size;
   }
   return absl::OkStatus();
+}
+
+absl::Status AllocateOrZeroFill(File& file, uint64_t from, uint64_t to) {
+  const absl::Status allocated = file.Allocate(to);
+  // Only writes can draw on the disk's reserve.
+  return absl::IsResourceExhausted(allocated) ? ZeroFill(file, from, to) : allocated;
+}
+
+// Whole spares could hold the space that the node needs to accept writes again.
+absl::Status ShortenIfSpaceIsShort(Disk& disk, const std::string& spare, uint64_t segment_bytes) {
+  const uint64_t bytes = RoundUpToBlock(kShortSpareBytes);
+  if (segment_bytes <= bytes) return absl::OkStatus();
+  FLOTILLA_ASSIGN_OR_RETURN(const uint64_t free, disk.FreeBytes(ParentDir(spare)));
+  if (segment_bytes <= free / 8) return absl::OkStatus();
+  FLOTILLA_ASSIGN_OR_RETURN(const std::unique_ptr<File> file,
+                            disk.Open(spare, OpenMode::kReadWrite));
+  FLOTILLA_ASSIGN_OR_RETURN(const uint64_t size, file->Size());
+  return size > bytes ? file->Truncate(bytes) : absl::OkStatus();
 }
 
 // Removes a file that ran out of space before its full size, to free what it took.
@@ -79,6 +99,7 @@ struct SegmentPool::Recycling {
   SegmentNumber segment;
   bool is_distrusted = false;
   bool keep = false;  // as a spare
+  uint64_t segment_bytes = 0;
 
   absl::Status status;
   std::string spare;
@@ -165,7 +186,7 @@ void SegmentPool::CarryOut(Disk& disk, Preparation& job) {
     if (size > job.bytes) FLOTILLA_RETURN_IF_ERROR(job.file->Truncate(job.bytes));
     job.file->BypassCache();
     FLOTILLA_RETURN_IF_ERROR(job.zero_fill ? ZeroFill(*job.file, size, job.bytes)
-                                           : job.file->Allocate(job.bytes));
+                                           : AllocateOrZeroFill(*job.file, size, job.bytes));
     const std::string header = EncodeSegmentHeader(job.header);
     FLOTILLA_RETURN_IF_ERROR(job.file->Write(0, header));
     FLOTILLA_RETURN_IF_ERROR(job.file->Write(HeaderCopyOffset(job.bytes), header));
@@ -219,6 +240,7 @@ void SegmentPool::RecycleNext() {
   superseded_.pop_front();
   job->is_distrusted = job->segment <= distrusted_;
   job->keep = spares_.size() < kSparesMax && !job->is_distrusted;
+  job->segment_bytes = options_.segment_bytes;
   job->spare = NewSparePath();
   sequence_->Run([job, &disk = disk_, dir = options_.dir] { CarryOut(disk, dir, *job); },
                  [this, job] { FinishRecycling(*job); });
@@ -244,6 +266,9 @@ void SegmentPool::CarryOut(Disk& disk, const std::string& dir, Recycling& job) {
   if (job.status.ok()) job.status = disk.SyncDir(dir);
   if (job.status.ok() && !job.keep && !job.is_distrusted)
     job.status = disk.RemoveGradually(job.spare);
+  // A spare of any size can be used.
+  if (job.status.ok() && job.keep)
+    ShortenIfSpaceIsShort(disk, job.spare, job.segment_bytes).IgnoreError();
 }
 
 void SegmentPool::Fail(const absl::Status& status) {

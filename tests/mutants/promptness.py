@@ -7,7 +7,7 @@ MUTANTS = [
         name="space_noticed_late",
         wrong="A node whose disk was full notices only after minutes that it has space again.",
         changes=(
-            Change("node/node_impl.cc",
+            Change("node/disk_monitor.cc",
                    "FLOTILLA_LIMIT(uint64_t, kTicksBetweenDiskChecks, 10, 1);",
                    "constexpr uint64_t kTicksBetweenDiskChecks = 1'000;"),
         ),

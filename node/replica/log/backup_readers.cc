@@ -188,10 +188,12 @@ void BackupReaders::DropCheckpoint(Reader& reader) {
 
 void BackupReaders::KeepLog() {
   std::optional<LogIndex> oldest;
+  bool has_checkpoint = false;
   for (const auto& [id, reader] : readers_) {
     oldest = std::min(oldest.value_or(reader.has_log_upto), reader.has_log_upto);
+    has_checkpoint |= reader.checkpoint != nullptr;
   }
-  trimmer_.KeepForBackups(oldest);
+  trimmer_.KeepForBackups(oldest, has_checkpoint);
 }
 
 }  // namespace flotilla::node

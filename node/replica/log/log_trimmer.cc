@@ -130,6 +130,11 @@ Unflushed LogTrimmer::Flushable() const {
           .is_behind = stats.is_behind};
 }
 
+uint64_t LogTrimmer::UnflushedBytes() const {
+  const bool has_some = shared_.phase.is_running() && shared_.applied.index > durable_.index;
+  return has_some ? shared_.engine_stats.memtable_bytes : 0;
+}
+
 void LogTrimmer::RequestFlush() {
   bytes_since_flush_ = 0;
   flush_requested_at_ = shared_.applied.index;
@@ -278,10 +283,15 @@ void LogTrimmer::MaybeReclaimSpace() {
   const bool has_many = HasManyTombstones(kPartsToCompact);
   if (has_many) space_.RequirePassAt(shared_.Now());
   const bool is_urgent = has_many || context_.node.disk_low;
-  const std::optional<GarbageLimit> limit = space_.BeginPass(
-      shared_.Now(), shared_.engine_stats.bytes, is_urgent, shared_.applier.views().Oldest());
+  std::optional<GarbageLimit> limit = space_.BeginPass(shared_.Now(), shared_.engine_stats.bytes,
+                                                       is_urgent, shared_.applier.views().Oldest());
   if (!limit.has_value()) return;
-  const uint64_t tombstones = is_urgent ? tombstone_bytes_ : 0;
+  // A checkpoint links the old tables, so a rewrite would only use up the room. Tombstones cannot
+  // wait, because they use it up too.
+  const bool has_checkpoint = backup_has_checkpoint_ || sender_.OldestIndex().has_value();
+  const bool waits = has_checkpoint && !has_many && TightRoom().has_value();
+  if (waits) limit->is_held = true;
+  const uint64_t tombstones = is_urgent && !waits ? tombstone_bytes_ : 0;
   context_.reclaimer.Add(
       shared_.applier.StateInUse(), *limit,
       shared_.Alive(

@@ -36,13 +36,18 @@ class LogTrimmer {
   void ShrinkLog();
   // What RequestFlush would free; nothing while a flush is under way.
   Unflushed Flushable() const;
+  // An upper estimate, which includes a flush that is under way.
+  uint64_t UnflushedBytes() const;
   void RequestFlush();
   // Returns whether the next entries may be applied. Otherwise a compaction is making room for
   // them, and wakes the replica when it ends.
   bool EnsureRoomToApply();
   void SetMemoryShare(const raft::MemoryShare& share) { shared_.core.SetMemoryShare(share); }
-  // Keeps the entries behind this one, as for a lagging peer.
-  void KeepForBackups(std::optional<LogIndex> after) { backed_up_ = after; }
+  // Keeps the entries behind `after`, as for a lagging peer.
+  void KeepForBackups(std::optional<LogIndex> after, bool has_checkpoint) {
+    backed_up_ = after;
+    backup_has_checkpoint_ = has_checkpoint;
+  }
 
   void Tick();
   void OnApplied(const Applier::Applied& applied);
@@ -95,6 +100,7 @@ class LogTrimmer {
   LogIndex last_hint_;  // the compaction hint at the last tick
   bool compacting_ = false;
   std::optional<LogIndex> backed_up_;
+  bool backup_has_checkpoint_ = false;
 
   // The replica has applied `recent_bytes_` since this time, which is too little to keep it from
   // resting.

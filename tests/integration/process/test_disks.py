@@ -5,6 +5,7 @@ import pathlib
 import shutil
 import stat
 import subprocess
+import time
 from collections.abc import Callable, Iterator
 
 import grpc
@@ -180,14 +181,17 @@ def test_a_collection_that_is_larger_than_the_free_space_can_be_removed(
 
 
 @as_root
-@pytest.mark.parametrize("minimum, segment", [(8, 64), (64, 160)])
-def test_deletes_work_if_a_log_segment_is_larger_than_the_minimum_free_space(
-        make_cluster: Callable[..., GrpcCluster], tmp_path: pathlib.Path, minimum: int,
-        segment: int) -> None:
-    # Even on a full disk, the log may keep two segments.
-    with small_disk(tmp_path / "disk", 4 * segment) as disk:
-        cluster = make_cluster(
-            1, [f"--min-free-space={minimum}MiB", f"--log.segment-size={segment}MiB"], disk)
+@pytest.mark.parametrize("size, minimum, segment, shards", [
+    pytest.param(256, 8, 64, 16, id="small minimum"),
+    pytest.param(640, 64, 160, 16, id="large segments"),
+    pytest.param(185, 128, 64, 16, id="log below one segment"),
+    pytest.param(80, 16, 4, 64, id="memtables above the minimum")])
+def test_deletes_make_room_on_a_disk_that_the_node_has_filled(
+        make_cluster: Callable[..., GrpcCluster], tmp_path: pathlib.Path, size: int, minimum: int,
+        segment: int, shards: int) -> None:
+    with small_disk(tmp_path / "disk", size) as disk:
+        cluster = make_cluster(1, [f"--min-free-space={minimum}MiB", f"--shards={shards}",
+                                   f"--log.segment-size={segment}MiB"], disk)
         port = add_redis_ports(cluster)[0]
         cluster.nodes[0].log = tmp_path / "node.log"
         cluster.start()
@@ -199,6 +203,53 @@ def test_deletes_work_if_a_log_segment_is_larger_than_the_minimum_free_space(
         for number in range(count):
             wait_until(lambda number=number: wire("del", number) == b":1\r\n", "it takes a delete")
         wait_until(lambda: wire("set", "k", "v") == b"+OK\r\n", "it takes writes")
+        cluster.stop()
+
+
+@as_root
+def test_the_log_draws_on_the_reserve_after_large_writes(
+        make_cluster: Callable[..., GrpcCluster], tmp_path: pathlib.Path) -> None:
+    with small_disk(tmp_path / "disk", 300) as disk:
+        cluster = make_cluster(1, folder=disk)
+        node = cluster.nodes[0]
+        node.log = tmp_path / "node.log"
+        cluster.start()
+        # These nearly fill the second segment.
+        while len(list(node.data.glob("log/segment-*"))) < 2:
+            put(node, 0)
+        for i in range(7):
+            put(node, i)
+        take_all_space(disk / "ballast")
+        for i in range(100):
+            node.kv.Delete(api.kv.DeleteRequest(key=key(i)), timeout=10)
+        assert not node.has_logged("log_disk_full")
+        cluster.stop()
+
+
+@as_root
+def test_deletes_on_a_full_disk_do_not_disturb_a_backup(
+        program: pathlib.Path, make_cluster: Callable[..., GrpcCluster],
+        tmp_path: pathlib.Path) -> None:
+    with small_disk(tmp_path / "disk", 300) as disk:
+        cluster = make_cluster(1, ["--shards=1", "--min-free-space=32MiB", "--log.budget=16MiB",
+                                   "--log.flush-after=8MiB"], disk)
+        node = cluster.nodes[0]
+        node.log = tmp_path / "node.log"
+        cluster.start()
+        for i in range(200):
+            retry(lambda i=i: put(node, i))
+        with subprocess.Popen([program.with_name("flotilla"), "--endpoints", node.client, "backup",
+                               "create", "-"], stdout=subprocess.PIPE) as backup:
+            assert backup.stdout and backup.stdout.read(2 << 20)
+            take_all_space(disk / "ballast")
+            for i in range(0, 200, 2):
+                node.kv.Delete(api.kv.DeleteRequest(key=key(i)), timeout=10)
+            # A slow reader makes the backup last for two of the node's searches for garbage.
+            while backup.stdout.read(1 << 20):
+                assert not node.has_logged("replica_failed")
+                time.sleep(0.12)
+        assert backup.returncode == 0
+        retry(lambda: put(node, 1000), seconds=120)
         cluster.stop()
 
 
