@@ -135,13 +135,14 @@ class Evaluation::Run final : private kv::redis::CopySource {
     std::optional<node::Error> lost_reply;
     for (const Step& step : job.steps) {
       had_size_error_ = false;
+      length_error_.reset();
       lua::Outcome outcome = RunStep(step, job.seed + result.replies.size());
       instructions_ += outcome.instructions;
       reply_bytes_ += outcome.reply.size();
       if (std::optional<node::Error> failure = Failure()) return {*std::move(failure)};
       if (outcome.is_aborted) return {Discarded(MessageOf(outcome.reply))};
       // A script may catch the error and read in parts instead.
-      if (had_size_error_ && kv::redis::IsError(outcome.reply))
+      if (kv::redis::IsError(outcome.reply) && (had_size_error_ || IsLengthError(outcome.reply)))
         lost_reply = Discarded(MessageOf(outcome.reply));
       if (lost_reply.has_value() && has_written_) return {*std::move(lost_reply)};
       if (job.steps.size() > 1 && instructions_ > lua::ScriptLimits().instructions) {
@@ -194,13 +195,18 @@ class Evaluation::Run final : private kv::redis::CopySource {
     for (size_t i = 1; i < words.size(); ++i) {
       keys.Contains(i) && !keys.is_malformed ? check.Key(words[i]) : check.Value(words[i]);
     }
-    // Redis has no such limits, so scripts are not written to survive half of their writes.
-    had_size_error_ |= !check.ok();
-    if (!check.ok()) return Error(absl::StrCat("ERR ", check.Finish().message()));
+    if (!check.ok())
+      return length_error_.emplace(Error(absl::StrCat("ERR ", check.Finish().message())));
     if (!keys.is_malformed && !LoadUndeclaredKeys(*command, words)) return {};
     Reply reply = RunCommand(*command, std::move(words), resp3);
-    had_size_error_ |= reply == kv::redis::kTooLong || reply == kv::redis::kEntryTooLong;
+    if (reply == kv::redis::kTooLong || reply == kv::redis::kEntryTooLong) length_error_ = reply;
     return reply;
+  }
+
+  // Whether a script has failed on too long a key or value. Redis has no such limits, so scripts
+  // are not written to survive half of their writes.
+  bool IsLengthError(const Reply& error) const {
+    return length_error_.has_value() && error.find(MessageOf(*length_error_)) != Reply::npos;
   }
 
   Reply RunCommand(const kv::redis::Command& command, Words words, bool resp3) {
@@ -357,6 +363,7 @@ class Evaluation::Run final : private kv::redis::CopySource {
   node::Error error_;                   // of the last question
   bool has_written_ = false;            // the running job
   bool had_size_error_ = false;         // the running step
+  std::optional<Reply> length_error_;   // the last one in the current step
   uint64_t instructions_ = 0;
   size_t reply_bytes_ = 0;
   size_t message_bytes_ = 0;
