@@ -235,7 +235,7 @@ void ReplicaTable::ShrinkLogOf(ShardId shard) {
   if (Replica* replica = Find(shard)) {
     replica->trimmer().ShrinkLog();
   } else {
-    // Only its tombstone is left, which nobody else moves out of the oldest segments.
+    // Nobody else moves a tombstone, or a failed replica's records, out of the oldest segments.
     context_.log.Rewrite(shard, [] {});
   }
 }
@@ -250,7 +250,12 @@ void ReplicaTable::SaveLogSpace() {
   if (log.closed_bytes <= (log.disk_full ? 0 : few_bytes)) return;
   for (const auto& [shard, replica] : running_) ShrinkLogOf(shard);
   for (const auto& [shard, lowest] : lowest_allowed_) {
-    if (!running_.contains(shard)) ShrinkLogOf(shard);
+    if (!running_.contains(shard) && !failed_.contains(shard)) ShrinkLogOf(shard);
+  }
+  // A failed replica keeps all its entries, and moving them takes space before any is freed.
+  for (const auto& [shard, failed] : failed_) {
+    const std::optional<storage::RecalledGroup> kept = context_.log.Recall(shard);
+    if (kept.has_value() && context_.TakeRoomToRewrite(kept->entry_bytes)) ShrinkLogOf(shard);
   }
 }
 

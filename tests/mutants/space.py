@@ -24,7 +24,7 @@ MUTANTS = [
     mutant("tombstone_pins_oldest_segment", "A removed replica's tombstone holds the whole log.",
            "node/replica_table.cc",
            "  } else {\n"
-           "    // Only its tombstone is left, which nobody else moves out of the oldest "
+           "    // Nobody else moves a tombstone, or a failed replica's records, out of the oldest "
            "segments.\n",
            "  } else if (failed_.contains(shard)) {\n", ("its budget is",)),
     mutant("batch_dropped_when_engine_is_full", "A batch that a full engine refuses is lost.",
