@@ -86,6 +86,7 @@ MetadataReport ClusterMetadata::MakeReport() const {
   report.disk_low = context_.LacksSpace();
   if (context_.node.cluster_version >= kv::kVersionWithDiskReports) {
     report.disk = context_.node.disk_health.status().condition;
+    report.room_bytes = context_.RoomForCopies();
   } else {
     // Every release keeps leaders and new replicas away from a full disk.
     report.disk_low |= context_.node.disk_health.is_hung();

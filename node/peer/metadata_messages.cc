@@ -14,7 +14,7 @@ uint64_t NodesDigest(const std::map<NodeId, sharding::NodeRecord>& nodes) {
 
 uint8_t MetadataReport::tag() const {
   const auto has_sizes = [](const ShardReport& shard) { return !shard.size_sample.empty(); };
-  if (std::ranges::any_of(shards, has_sizes)) return kWithSizes;
+  if (room_bytes.has_value() || std::ranges::any_of(shards, has_sizes)) return kWithSizes;
   if (disk != DiskCondition::kOk) return kOfBadDisk;
   if (nodes_digest != 0 || std::ranges::any_of(shards, &ShardReport::divergent)) return kWithAlarms;
   if (disk_low) return kOfLowDisk;

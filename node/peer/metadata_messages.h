@@ -32,6 +32,8 @@ struct ShardReport {
   // The slots of randomly drawn bytes, if the shard is above the split size. Reported from
   // kv::kVersionWithGrowingShards on.
   std::vector<sharding::Slot> size_sample{};
+  // The size of the leader's copy, garbage included. Reported with MetadataReport::room_bytes.
+  uint64_t stored_bytes = 0;
 
   friend bool operator==(const ShardReport&, const ShardReport&) = default;
 };
@@ -48,6 +50,8 @@ struct MetadataReport {
   uint64_t nodes_digest = 0;
   // Reported from kv::kVersionWithDiskReports on.
   DiskCondition disk = DiskCondition::kOk;
+  // The free space that a snapshot or a split may take. Reported from the same version on.
+  std::optional<uint64_t> room_bytes{};
 
   static constexpr uint8_t kPlain = 17;
   static constexpr uint8_t kWithLoad = 20;
@@ -75,7 +79,8 @@ struct MetadataReport {
     codec(self.disk);
     codec.Require(self.disk <= DiskCondition::kHung);
     if (codec.Has(kOfBadDisk)) return codec.Require(self.disk != DiskCondition::kOk);
-    for (auto& shard : self.shards) codec(shard.size_sample);
+    for (auto& shard : self.shards) codec(shard.size_sample, shard.stored_bytes);
+    codec(self.room_bytes);
   }
   friend bool operator==(const MetadataReport&, const MetadataReport&) = default;
 };

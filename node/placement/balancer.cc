@@ -95,6 +95,24 @@ StepUnderWay UnderWay(const kv::OperationRecord& record, MonoTime now) {
   return under_way;
 }
 
+// Other moves or writes may take the room after a step has begun. Its learner then refuses every
+// snapshot, and keeps the shard from a node that has room.
+std::optional<StepEnd> EndWithoutRoom(const StepUnderWay& under_way, const ShardReport& shard,
+                                      const ClusterReports& reports) {
+  FLOTILLA_LIMIT(Duration, kWaitForRoom, 30s, 5s);
+  const NodeId to = TargetOf(under_way.step);
+  const bool is_stalled = std::ranges::any_of(shard.learners, [to](const LearnerProgress& learner) {
+    return learner.node == to && learner.bytes_done == 0;
+  });
+  if (!is_stalled || std::ranges::count(shard.caught_up, to) > 0 ||
+      under_way.cancelled.has_value() || reports.now - under_way.advanced_at < kWaitForRoom) {
+    return std::nullopt;
+  }
+  const absl::Status room = CheckRoom(to, shard, reports);
+  if (room.ok()) return std::nullopt;
+  return StepEnd{kv::OperationState::kFailed, std::string(StdView(room.message()))};
+}
+
 }  // namespace
 
 void Balancer::Tick(const ClusterReports& reports, uint32_t replicas) {
@@ -164,6 +182,7 @@ absl::StatusOr<kv::OperationRecord> Balancer::Asked(const sharding::Step& step,
   if (running == nullptr || running->step != step) {
     FLOTILLA_RETURN_IF_ERROR(CheckRequestedStep(step, shard->second, reports.metadata,
                                                 [&](NodeId node) { return IsUp(node, reports); }));
+    FLOTILLA_RETURN_IF_ERROR(CheckRoom(step, shard->second, reports, options_.down_after));
   }
   return RecordOf(step, kAskedFor, claim);
 }
@@ -330,6 +349,7 @@ void Balancer::EndSteps(const ClusterReports& reports, const Shards& shards, uin
     if (!end.has_value()) {
       end = CheckRemoval(under_way, found->second, reports, replicas, options_.down_after).end;
     }
+    if (!end.has_value()) end = EndWithoutRoom(under_way, found->second, reports);
     if (!end.has_value()) continue;
     if (hand_over) gone.push_back(id);
     End(id, under_way, *std::move(end), reports.now);

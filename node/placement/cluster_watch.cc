@@ -1,7 +1,10 @@
 #include "node/placement/cluster_watch.h"
 
 #include <algorithm>
+#include <string>
 #include <utility>
+
+#include "base/status_macros.h"
 
 namespace flotilla::node {
 
@@ -64,6 +67,34 @@ sharding::ShardView ShardOf(const ShardReport& shard) {
   return view;
 }
 
+uint64_t RoomOn(NodeId node, const ClusterReports& reports) {
+  const auto heard = reports.heard.find(node);
+  if (heard == reports.heard.end()) return UINT64_MAX;
+  return heard->second.report.room_bytes.value_or(UINT64_MAX);
+}
+
+// Keeps the planner from the steps that CheckRoom would refuse.
+void RuleOutCopiesWithoutRoom(const ClusterReports& reports,
+                              const std::map<ShardId, ShardReport>& shards,
+                              sharding::ClusterView& view) {
+  std::multimap<uint64_t, NodeId> by_room;
+  for (const sharding::NodeView& node : view.nodes) {
+    if (node.state != NodeState::kDown) by_room.emplace(RoomOn(node.node, reports), node.node);
+  }
+  auto planned = view.shards.begin();
+  for (const auto& [id, shard] : shards) {
+    for (const auto& [room, node] : by_room) {
+      if (room >= shard.stored_bytes) break;
+      if (shard.claim.configuration.On(node) != nullptr) {
+        planned->kept_whole = true;
+      } else {
+        planned->avoided.push_back(node);
+      }
+    }
+    ++planned;
+  }
+}
+
 void CountAsDone(const sharding::Step& step, sharding::ShardView& view) {
   const NodeId to = TargetOf(step);
   const NodeId from = SourceOf(step);
@@ -105,6 +136,7 @@ std::map<ShardId, ShardReport> ShardsIn(const ClusterReports& reports) {
       shard->second.learners = said.learners;
       shard->second.load_sample = said.load_sample;
       shard->second.size_sample = said.size_sample;
+      shard->second.stored_bytes = said.stored_bytes;
       shard->second.divergent = said.divergent;
     }
   }
@@ -125,6 +157,29 @@ std::optional<Duration> DowntimeOf(NodeId node, const ClusterReports& reports,
   }
   const Duration silence = SilenceOf(node, reports);
   return silence > down_after ? std::optional(silence) : std::nullopt;
+}
+
+absl::Status CheckRoom(NodeId node, const ShardReport& shard, const ClusterReports& reports) {
+  const uint64_t room = RoomOn(node, reports);
+  if (room >= shard.stored_bytes) return absl::OkStatus();
+  return absl::FailedPreconditionError("node " + ToString(node) + " needs " +
+                                       std::to_string(((shard.stored_bytes - room) >> 20) + 1) +
+                                       " MiB more free disk space for a copy of the shard");
+}
+
+absl::Status CheckRoom(const sharding::Step& step, const ShardReport& shard,
+                       const ClusterReports& reports, Duration down_after) {
+  if (std::holds_alternative<sharding::SplitShard>(step)) {
+    // A majority is too few, because the other members must apply the split as well.
+    for (const sharding::ReplicaPlace& place : shard.claim.configuration.replicas) {
+      if (DowntimeOf(place.node, reports, down_after).has_value()) continue;
+      FLOTILLA_RETURN_IF_ERROR(CheckRoom(place.node, shard, reports));
+    }
+  }
+  // A learner may have its copy already.
+  const NodeId to = TargetOf(step);
+  if (to.is_none() || shard.claim.configuration.On(to) != nullptr) return absl::OkStatus();
+  return CheckRoom(to, shard, reports);
 }
 
 sharding::ClusterView ViewOf(const ClusterReports& reports,
@@ -152,6 +207,7 @@ sharding::ClusterView ViewOf(const ClusterReports& reports,
       CountAsDone(step->second.step, view.shards.back());
     }
   }
+  RuleOutCopiesWithoutRoom(reports, shards, view);
   return view;
 }
 

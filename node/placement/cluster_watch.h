@@ -7,6 +7,7 @@
 #include <optional>
 #include <vector>
 
+#include "absl/status/status.h"
 #include "base/clock.h"
 #include "kv/metadata/metadata.h"
 #include "node/placement/metadata_keeper.h"
@@ -41,6 +42,12 @@ Duration SilenceOf(NodeId node, const ClusterReports& reports);
 // For how long a node has been down; nullopt if it is up. A node is down if it has been silent for
 // longer than `down_after`, or if its disk is hung.
 std::optional<Duration> DowntimeOf(NodeId node, const ClusterReports& reports, Duration down_after);
+
+// Fails if the node has reported too little free space for one more copy of the shard.
+absl::Status CheckRoom(NodeId node, const ShardReport& shard, const ClusterReports& reports);
+// Checks every node that is up and would write such a copy in the step.
+absl::Status CheckRoom(const sharding::Step& step, const ShardReport& shard,
+                       const ClusterReports& reports, Duration down_after);
 
 // Builds the view without load, which LoadWatch supplies. A shard with a running step appears as it
 // will be after that step.

@@ -25,8 +25,10 @@ bool IsNews(MetadataReport now, MetadataReport before) {
   for (MetadataReport* report : {&now, &before}) {
     report->map_version = 0;
     report->nodes_digest = 0;
+    report->room_bytes.reset();
     for (ShardReport& shard : report->shards) {
       shard.claim.counters = {};
+      shard.stored_bytes = 0;
       shard.learners.clear();
       shard.load_sample = {};
     }

@@ -90,6 +90,7 @@ std::vector<ShardReport> Replica::Report() const {
   report.load_sample = std::move(load.sample);
   if (context_.node.cluster_version >= kv::kVersionWithGrowingShards)
     report.size_sample = trimmer_.SizeSample();
+  report.stored_bytes = shared_.engine_stats.bytes;
   report.divergent = scrubber_.ReportsDivergence() &&
                      shared_.context.node.cluster_version >= kv::kVersionWithCopyHistory;
   for (const raft::Member& voter : status.configuration.voters) {

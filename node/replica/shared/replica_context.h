@@ -2,6 +2,7 @@
 #ifndef FLOTILLA_NODE_REPLICA_SHARED_REPLICA_CONTEXT_H_
 #define FLOTILLA_NODE_REPLICA_SHARED_REPLICA_CONTEXT_H_
 
+#include <algorithm>
 #include <functional>
 #include <optional>
 #include <utility>
@@ -126,6 +127,10 @@ struct ReplicaContext {
   Generation NewGeneration() { return std::exchange(next_generation, next_generation.next()); }
   // Whether writes are refused for want of space.
   bool LacksSpace() const { return node.disk_low || log.Status().disk_full; }
+  // The free space that a snapshot or a split may take.
+  uint64_t RoomForCopies() const {
+    return node.free_disk_bytes - std::min(node.free_disk_bytes, options.disk_reserve_bytes / 2);
+  }
   // Takes bytes of HostState::rewrite_bytes_max. Returns false if too few are left.
   bool TakeRoomToRewrite(uint64_t bytes) {
     if (pacing.rewritten_bytes + bytes > node.rewrite_bytes_max) return false;

@@ -11,7 +11,7 @@ from collections.abc import Callable, Iterator
 import grpc
 import pytest
 
-from chaos.clusters.grpc_cluster import GrpcCluster, retry
+from chaos.clusters.grpc_cluster import ONE_SHARD, GrpcCluster, retry, shard_of
 from chaos.clusters.live_files import inspect_files
 from chaos.clusters.node import Node
 from chaos.clusters.processes import wait_until
@@ -250,6 +250,44 @@ def test_deletes_on_a_full_disk_do_not_disturb_a_backup(
                 time.sleep(0.12)
         assert backup.returncode == 0
         retry(lambda: put(node, 1000), seconds=120)
+        cluster.stop()
+
+
+@as_root
+def test_a_replica_that_failed_to_open_does_not_keep_the_log_on_a_full_disk(
+        make_cluster: Callable[..., GrpcCluster], tmp_path: pathlib.Path) -> None:
+    with small_disk(tmp_path / "disk", 80) as disk:
+        cluster = make_cluster(1, ["--min-free-space=16MiB"], disk)
+        node = cluster.nodes[0]
+        node.log = tmp_path / "node.log"
+        cluster.start()
+        node.terminate()
+        shutil.rmtree(node.data / "shards" / str(shard_of(key(1))))
+        node.start()
+        for _ in range(200):
+            retry(lambda: put(node, 0))
+        assert node.has_logged("replica_failed")
+        cluster.stop()
+
+
+@as_root
+def test_a_split_is_refused_if_one_node_lacks_room(
+        program: pathlib.Path, make_cluster: Callable[..., GrpcCluster],
+        tmp_path: pathlib.Path) -> None:
+    cluster = make_cluster(3, [*ONE_SHARD, "--min-free-space=16MiB", "--log.budget=16MiB",
+                               "--log.flush-after=4MiB"])
+    node, _, small = cluster.nodes
+    small.log = tmp_path / "small.log"
+    with small_disk(small.folder, 200) as disk:
+        cluster.start()
+        for i in range(120):
+            retry(lambda i=i: put(node, i))
+        # The restart leaves the metadata leader no report from before the disk was full.
+        cluster.stop()
+        take_all_space(disk / "ballast")
+        cluster.start().wait_until_operable()
+        said = Shell(program, node, tmp_path).run("! flotilla shard split 1").stderr
+        assert "node 3 needs" in said and "more free disk space" in said
         cluster.stop()
 
 

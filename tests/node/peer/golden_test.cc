@@ -202,7 +202,9 @@ TEST(GoldenFormats, AWriteLimitAndAReportWithSizes) {
   ShardReport shard;
   shard.claim.descriptor = {.shard = ShardId(7), .slot_range = {}, .version = 2};
   shard.size_sample = {sharding::Slot{5}, sharding::Slot{700}};
-  const MetadataReport report{.self = {.node = NodeId(2)}, .shards = {shard}, .nodes_digest = 5};
+  shard.stored_bytes = 9;
+  const MetadataReport report{
+      .self = {.node = NodeId(2)}, .shards = {shard}, .nodes_digest = 5, .room_bytes = 11};
   EnvelopeWriter writer;
   writer.Add(WriteLimit{ShardId(7), {NodeId(2), ReplicaId(3)}, 1 << 20}, kGoldenTime);
   writer.Add(report, kGoldenTime);

@@ -35,6 +35,7 @@ class BalancerRig {
   // Records a step as if the planner had chosen it.
   void Plan(const sharding::Step& step, sharding::Cause cause);
   void SetDuty(uint64_t node, sharding::NodeDuty duty);
+  void SetRoom(uint64_t node, uint64_t bytes) { heard_[NodeId(node)].report.room_bytes = bytes; }
   absl::Status Cancel(uint64_t operation);
   // As Node::BeginOperation; the operation's number.
   absl::StatusOr<uint64_t> Ask(const sharding::Step& step);

@@ -347,6 +347,30 @@ TEST(NodeBalancer, ALargeShardIsSplit) {
   EXPECT_EQ(rig.node(1)->ShardMap().size(), 2u);
 }
 
+TEST(NodeBalancer, AShardIsSplitOnlyOnceAllItsNodesHaveRoom) {
+  NodeRig rig(1, 3, 3, [](NodeOptions& options) {
+    Balanced(1)(options);
+    options.split_bytes = 1'500'000;
+    options.disk_reserve_bytes = 0;
+  });
+  rig.StartAll();
+  ASSERT_TRUE(rig.AwaitLeader());
+  for (int i = 0; i < 10; ++i) {
+    ASSERT_TRUE(rig.Put(1, Lower(i), std::string(100'000, 'x')).error.ok());
+    ASSERT_TRUE(rig.Put(1, Upper(i), std::string(100'000, 'x')).error.ok());
+  }
+  simulation::SimDisk& disk = rig.machine(3).disk();
+  const auto splits_with_room = [&](uint64_t bytes) {
+    const auto is_split = [&] {
+      disk.SetCapacity(disk.UsedBytes() + bytes);
+      return rig.node(1)->ShardMap().size() > 1;
+    };
+    return rig.RunUntil(is_split, seconds(60));
+  };
+  EXPECT_FALSE(splits_with_room(1'800'000));
+  EXPECT_TRUE(splits_with_room(10'000'000));
+}
+
 // Some fifty writes per second, of these keys in turn, until the condition holds.
 bool WriteUntil(NodeRig& rig, const std::vector<std::string>& keys,
                 const std::function<bool()>& condition, Duration limit) {

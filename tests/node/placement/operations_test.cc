@@ -47,6 +47,30 @@ TEST(Operations, WhatCouldNotBeWrittenDownIsPlannedAgain) {
   EXPECT_EQ(rig.metadata().operations().size(), 1u);
 }
 
+TEST(Operations, AMoveNeedsRoomOnItsTarget) {
+  BalancerRig rig;
+  rig.report().stored_bytes = 1000;
+  rig.SetRoom(4, 999);
+  rig.SetDuty(2, NodeDuty::kDrain);
+  rig.Look();
+  const sharding::MoveReplica move{BalancerRig::kShard, NodeId(2), NodeId(4)};
+  EXPECT_THAT(rig.Ask(move).status().ToString(), HasSubstr("node 4 needs 1 MiB more"));
+  EXPECT_THAT(rig.metadata().operations(), IsEmpty());
+
+  rig.fills = false;
+  rig.SetRoom(4, 1000);
+  ASSERT_FALSE(rig.Settle(5));
+  // The snapshot itself takes room while it arrives.
+  rig.SetRoom(4, 999);
+  rig.report().learners = {{.node = NodeId(4), .bytes_done = 1, .bytes_total = 1000}};
+  ASSERT_FALSE(rig.Settle(60));
+  rig.report().learners[0].bytes_done = 0;
+  for (int i = 0; i < 10; ++i) rig.Look();
+  EXPECT_EQ(rig.state(1), OperationState::kFailed);
+  EXPECT_THAT(rig.operation(1).reason, HasSubstr("free disk space"));
+  EXPECT_THAT(rig.Learners(), IsEmpty());
+}
+
 // Only the answer was lost.
 TEST(Operations, WhatWasWrittenDownUnknownToItsLeaderIsCarriedOn) {
   BalancerRig rig;
