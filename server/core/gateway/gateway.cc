@@ -85,6 +85,16 @@ Duration TimeInLockQueue(const ClientAnswer& answer, Duration total) {
   return std::min<Duration>(total, std::chrono::microseconds(queued_us));
 }
 
+// Only this node knows the credentials, which may have ended during the wait. A caller that has
+// renewed them retries and gets its fencing token. Otherwise the lock ends with its lease.
+void WithholdLockIfLoggedOut(ClientAnswer& answer, AuthContext* auth) {
+  if (auth == nullptr || !ErrorOf(answer).ok() || (auth->Check() && auth->refusal().ok())) return;
+  Replace(answer,
+          node::NotAuthorized(absl::UnavailableError(
+              "the login ended while the request waited for the lock; log in and ask again")),
+          node::Outcome::kUnknown);
+}
+
 ClientAnswer RefusalOf(const AnswerContext& context, node::Error why) {
   ClientAnswer answer{context, node::Error()};
   Replace(answer, std::move(why));
@@ -325,6 +335,7 @@ void Gateway::Finish(ClientAnswer answer, const InFlight& request, AnswerSink& s
   const OperationKind kind = answer.context.kind;
   const bool has_token = kind == kKindOf<kv::OpenSession> || kind == kKindOf<kv::GrantLease>;
   if (has_token && ErrorOf(answer).ok()) SealToken(answer, sink);
+  if (kind == kKindOf<kv::Lock>) WithholdLockIfLoggedOut(answer, sink.auth());
   EnforceSizeLimits(answer, sink);
   Deliver(std::move(answer), request, sink);
 }

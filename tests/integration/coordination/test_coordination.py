@@ -100,6 +100,23 @@ def test_waiters_get_a_lock_in_order_with_rising_tokens(callers: list[Caller]) -
         holder, token = waiter, result.lock.fencing_token
 
 
+def test_a_waiter_whose_token_is_revoked_must_log_in_again(guarded: Node) -> None:
+    caller, key = shopper(guarded, "waiter"), b"shop/awaited"
+    secret = web.as_root(guarded, "user", "token", "create", "waiter").split()[0]
+    revoked = Caller(guarded, [("authorization", f"Bearer {secret}")])
+    holder, lease = caller.grant(key), revoked.grant(key)
+    first = caller.lock(holder, key)
+    results = revoked.queue_for(key, [lease])
+    token_id, = web.as_root(guarded, "user", "token", "list", "-o", "raw").split()
+    web.as_root(guarded, "user", "token", "revoke", "waiter", token_id)
+    assert refusal(lambda: revoked.renew(lease))[1] == "UNAUTHENTICATED"
+    caller.revoke(holder)
+    error = next(results).error
+    assert (error.reason, error.outcome) == (api.error.REASON_NOT_READY, api.error.OUTCOME_UNKNOWN)
+    assert caller.lock(lease, key) > first
+    caller.revoke(lease)
+
+
 def test_a_command_beyond_4_mib_reaches_a_client_with_default_limits(callers: list[Caller]) -> None:
     writer, reader, other = callers
     keys, value = [b"{big}%d" % number for number in range(6)], b"v" * 1_000_000
