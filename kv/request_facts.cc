@@ -62,12 +62,6 @@ bool BodyOnlyReads(const TxnBody& body) {
   return std::ranges::all_of(body.operations, IsReadKey) && !body.call.Writes();
 }
 
-bool StoresRowsInSession(const Command& command) {
-  const auto* const begin = std::get_if<BeginTxn>(&command.operation);
-  return begin != nullptr && command.identity.session.has_value() &&
-         std::ranges::any_of(begin->body.operations, IsReadKey) && !BodyOnlyReads(begin->body);
-}
-
 }  // namespace
 
 Role RoleOf(const Operation& operation) {
@@ -157,10 +151,9 @@ bool LazyCommand::NeedsSpace() {
   const absl::StatusOr<Command>& decoded = Decoded();
   if (!decoded.ok()) return true;
   const auto needs_space = [](const auto& operation) { return MayGrow(operation); };
-  const bool grows = std::visit(needs_space, decoded->operation) || StoresRowsInSession(*decoded);
   // The system rows are few and bounded, and a full disk must not keep a user's permissions in
   // force.
-  return decoded->keyspace != kSystemKeyspace && grows;
+  return decoded->keyspace != kSystemKeyspace && std::visit(needs_space, decoded->operation);
 }
 
 }  // namespace flotilla::kv

@@ -32,8 +32,9 @@ std::vector<kv::redis::Call> GetsAmong(std::span<const kv::SimpleOperation> then
 
 // The coordinator measures the answer of a transaction across shards. One within the shard commits
 // at once, and so must be measured beforehand.
-std::vector<kv::redis::Call> CallsToMeasure(const kv::Operation& operation,
+std::vector<kv::redis::Call> CallsToMeasure(const kv::Command& command,
                                             const sharding::SlotRange& owned) {
+  const kv::Operation& operation = command.operation;
   if (const auto* call = std::get_if<kv::redis::Call>(&operation))
     return kv::redis::RewritesBySlot(*call);
   if (const auto* batch = std::get_if<kv::Batch>(&operation)) return GetsAmong(batch->operations);
@@ -42,7 +43,46 @@ std::vector<kv::redis::Call> CallsToMeasure(const kv::Operation& operation,
   const auto* const begin = std::get_if<kv::BeginTxn>(&operation);
   const auto is_owned = [&owned](sharding::SlotRange slots) { return owned.Contains(slots.last); };
   if (begin == nullptr || !std::ranges::all_of(begin->body.Slots(), is_owned)) return {};
+  if (!begin->body.operations.empty() && command.identity.session.has_value())
+    return GetsAmong(begin->body.operations);
   return kv::redis::RewritesBySlot(begin->body.call);
+}
+
+bool HasRedisCommands(const kv::Operation& operation) {
+  const auto* const begin = std::get_if<kv::BeginTxn>(&operation);
+  return begin != nullptr ? !begin->body.call.commands.empty()
+                          : std::holds_alternative<kv::redis::Call>(operation);
+}
+
+bool StoresGetsInSession(const kv::Command& command) {
+  if (!command.identity.session.has_value()) return false;
+  if (const auto* begin = std::get_if<kv::BeginTxn>(&command.operation))
+    return !GetsAmong(begin->body.operations).empty();
+  return !HasRedisCommands(command.operation) && !CallsToMeasure(command, {}).empty();
+}
+
+// Adds up the values that a delete only compares or looks for, if they are longer than any key.
+// They could fill the log faster than it is trimmed, and leave no room for the flush that frees it.
+uint64_t BytesOfLongOperands(const kv::Command& command, const kv::Limits& limits) {
+  if (command.keyspace == kv::kSystemKeyspace) return 0;
+  uint64_t bytes = 0;
+  const auto add = [&](const std::string& operand) {
+    if (operand.size() > limits.max_key_bytes) bytes += operand.size();
+  };
+  const auto add_all = [&](std::span<const kv::Condition> conditions, const kv::redis::Call& call) {
+    for (const kv::Condition& condition : conditions) add(condition.value);
+    for (const kv::redis::Words& words : call.commands) {
+      // BytesRewrittenBy counts the member of a move.
+      if (!words.empty() && words[0] != "smove") std::ranges::for_each(words, add);
+    }
+  };
+  if (const auto* call = std::get_if<kv::redis::Call>(&command.operation)) add_all({}, *call);
+  if (const auto* txn = std::get_if<kv::Txn>(&command.operation)) add_all(txn->conditions, {});
+  if (const auto* begin = std::get_if<kv::BeginTxn>(&command.operation))
+    add_all(begin->body.conditions, begin->body.call);
+  if (const auto* prepare = std::get_if<kv::PrepareTxn>(&command.operation))
+    add_all(prepare->body.conditions, prepare->body.call);
+  return bytes;
 }
 
 // A transaction that has waited for a leader must not reach the log without a coordinator.
@@ -129,21 +169,29 @@ void ReplicaRequests::Write(PendingWrite write, kv::LazyCommand& command) {
 // transaction across slots that only reads leaves its session, which would store the answer.
 void ReplicaRequests::AdmitOnLowDisk(PendingWrite write, kv::LazyCommand& command) {
   absl::StatusOr<kv::Command>& decoded = command.Decoded();
-  if (decoded.ok() && kv::OnlyReads(decoded->operation)) {
+  if (!decoded.ok()) return Queue(std::move(write), command);
+  if (kv::OnlyReads(decoded->operation)) {
     std::optional<Error> refusal = TakeRoomToRewrite(View(write.request.command).size());
     if (refusal.has_value()) return write.Answer({.error = *std::move(refusal), .result = {}});
     decoded->identity = {};
     write.request.command = MakeBytes(kv::EncodeCommand(*decoded));
     return Queue(std::move(write), command);
   }
-  std::vector<kv::redis::Call> calls;
-  if (decoded.ok())
-    calls = CallsToMeasure(decoded->operation, shared_.applied.descriptor.slot_range);
-  if (calls.empty()) return Queue(std::move(write), command);
+  // Short answers pass the measurement below, but they add up in sessions and free nothing.
+  if (StoresGetsInSession(*decoded)) {
+    std::optional<Error> refusal = TakeRoomToRewrite(kAsSmallAsADelete + 1);
+    if (refusal.has_value()) return write.Answer({.error = *std::move(refusal), .result = {}});
+  }
+  std::vector<kv::redis::Call> calls =
+      CallsToMeasure(*decoded, shared_.applied.descriptor.slot_range);
+  uint64_t bytes = BytesOfLongOperands(*decoded, shared_.applied.limits);
+  if (calls.empty()) {
+    std::optional<Error> refusal = TakeRoomToRewrite(bytes);
+    if (refusal.has_value()) return write.Answer({.error = *std::move(refusal), .result = {}});
+    return Queue(std::move(write), command);
+  }
   // The answer to a native get repeats its key.
-  const bool is_native = std::holds_alternative<kv::Batch>(decoded->operation) ||
-                         std::holds_alternative<kv::Txn>(decoded->operation);
-  const uint64_t bytes = is_native ? View(write.request.command).size() : 0;
+  if (!HasRedisCommands(decoded->operation)) bytes = View(write.request.command).size();
   MeasureRewrites(std::move(write), std::move(calls), bytes);
 }
 

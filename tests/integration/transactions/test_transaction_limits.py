@@ -1,8 +1,11 @@
 """Transactions and snapshot reads under users' rights and limits, a full disk and old versions."""
 
+import contextlib
+import os
 import pathlib
 from collections.abc import Callable, Iterator
 
+import grpc
 import pytest
 
 import web
@@ -35,6 +38,11 @@ def guarded(program: pathlib.Path, tmp_path_factory: pytest.TempPathFactory) -> 
 def user(node: Node, name: str, role: str = "shop") -> Caller:
     web.as_root(node, "user", "add", name, "--role", role, stdin=web.ADA_PASSWORD)
     return Caller(node, [("authorization", web.basic(name, web.ADA_PASSWORD)["Authorization"])])
+
+
+def in_new_session(caller: Caller) -> dict[str, object]:
+    session = caller.call("OpenSession", all_shards=True)
+    return {"session_token": session.session_token, "sequence": 1, "first_try": True}
 
 
 def test_every_key_and_range_needs_its_right(guarded: Node) -> None:
@@ -121,7 +129,8 @@ def test_a_storage_quota_refuses_growth_but_not_deletes_or_reads(guarded: Node) 
                "the storage is measured")
     assert all(hoarder.snapshot_get(*keys)) and len(rows_of(hoarder.snapshot(prefix(b"attic/"))))
     assert hoarder.txn([], {"get": {"key": keys[0]}}).succeeded
-    hoarder.batch(*({"delete": {"key": key}} for key in keys))
+    hoarder.batch(*({kind: {"key": key}} for key in keys for kind in ("get", "delete")),
+                  header=in_new_session(hoarder))
     assert hoarder.values(*keys) == [None, None]
 
 
@@ -134,7 +143,8 @@ def test_a_full_disk_refuses_growth_but_not_deletes_or_reads(
         node.log = tmp_path / "node.log"
         wait_until(node.start().is_ready, "it is ready")
         caller = Caller(node)
-        caller.batch(put(LOW), put(HIGH), put(b"large", b"v" * 1_000_000))
+        caller.batch(put(LOW), put(HIGH), put(b"large", b"v" * 1_000_000),
+                     put(b"short", os.urandom(3800)))
         wait_until(lambda: (node.data / "RESERVE").stat().st_size == 16 << 20, "it has a reserve")
         take_all_space(disk / "ballast")
         wait_until(lambda: node.has_logged("disk_low") and is_refused(node), "it is full")
@@ -146,8 +156,28 @@ def test_a_full_disk_refuses_growth_but_not_deletes_or_reads(
         assert not caller.txn([{"key": LOW, "absent": True}], {"delete": {"key": LOW}},
                               otherwise=[{"get": {"key": LOW}}]).succeeded
         # Its session would store more than the reserve can spare.
-        error = refusal(lambda: caller.batch(*[{"get": {"key": b"large"}}] * 4))
-        assert reason_of(error) == "DISK_FULL"
+        large_gets = [{"get": {"key": b"large"}}] * 4
+        assert reason_of(refusal(lambda: caller.batch(*large_gets))) == "DISK_FULL"
+        # One of these keys shares its shard with the other key of the batch, and one does not.
+        for key in (LOW, HIGH):
+            error = refusal(lambda: caller.batch(*large_gets, {"delete": {"key": key}},
+                                                 header=in_new_session(caller)))
+            assert reason_of(error) == "DISK_FULL"
+            batch = caller.batch({"get": {"key": key}}, {"delete": {"key": b"none"}},
+                                 header=in_new_session(caller))
+            assert batch.results[0].row.value == b"v"
+        # The log would store these values, and could outgrow the reserve before it is trimmed.
+        long = b"x" * 1_000_000
+        for key in (LOW, HIGH):
+            error = refusal(lambda: caller.txn([{"key": LOW, "value": long}] * 3,
+                                               {"delete": {"key": key}}))
+            assert reason_of(error) == "DISK_FULL"
+        removal = {"commands": [{"words": [b"srem", b"set", *[long] * 3]}]}
+        assert reason_of(caller.ask(redis_write=removal).error) == "DISK_FULL"
+        # Together, these answers would take the room that deletes need.
+        for _ in range(4000):
+            with contextlib.suppress(grpc.RpcError):
+                caller.batch({"get": {"key": b"short"}}, header=in_new_session(caller))
         caller.batch({"delete": {"key": LOW}}, {"delete": {"key": HIGH}})
         assert caller.values(LOW, HIGH) == [None, None]
         wait_until_nothing_is_left([caller])
