@@ -172,6 +172,7 @@ flotilla_library(client
     shell/grpc_kv_channel.h
     shell/grpc_watch_channel.h
     shell/handshake_probe.h
+    shell/known_cluster.h
     shell/login.h
     shell/node_contact.h
     shell/secret_line.h

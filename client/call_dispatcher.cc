@@ -184,7 +184,11 @@ void CallDispatcher::FinishTimedOut(PendingCall& call) {
                              "no reachable node is the leader of shard " + ToString(call.shard),
                              reason::kNoLeader);
   }
-  if (call.last_error.ok()) call.last_error = state_.last_link_error;
+  // While a call waits for any node, only the probes learn why there is still none.
+  const bool is_outdated = call.last_error.reason() == reason::kUnreachable &&
+                           state_.last_link_error.reason() == reason::kUnreachable &&
+                           !state_.nodes.AnyAnswers();
+  if (call.last_error.ok() || is_outdated) call.last_error = state_.last_link_error;
   // A wrong setting is more likely the cause than another node that is down.
   if (const std::vector<Status> mismatches = state_.nodes.Mismatches(); !mismatches.empty()) {
     call.last_error = mismatches.front();

@@ -334,7 +334,11 @@ ExitCode RunLiveRestore(Context& context, const BackupArguments& arguments) {
         backup::RestoreLive(opened.catalog(), opened.workshop(),
                             std::bind_front(&DatabaseWriters::Get, &writers), options);
     ticker.Clear();
-    if (done.ok()) PrintLiveRestore(context, arguments, time, *done);
+    if (done.ok()) {
+      const Status same = arguments.dry_run ? Status() : context.databases().ConfirmCluster();
+      if (!same.ok()) return ToAbsl(same);
+      PrintLiveRestore(context, arguments, time, *done);
+    }
     if (last.restored > 0 && !arguments.dry_run) {
       how_far = "more:  " + CountsOf(last) +
                 " so far; to restore the rest, fix the cause and run it again with --at " +

@@ -131,7 +131,7 @@ class Exporter {
     for (const uint32_t database : other_databases_) {
       if (copied.ok() && is_json()) copied = CopyDatabase(database, options);
     }
-    return copied;
+    return copied.ok() ? context_.databases().ConfirmCluster() : copied;
   }
 
   Status CopyDatabase(uint32_t database, const ScanOptions& options) {

@@ -182,8 +182,12 @@ class Importer {
     if (!written.ok()) {
       const ExitCode code =
           context_.ReportWrite("import, record " + std::to_string(stored + 1), written);
+      // The other cluster lacks the records that --skip would leave out.
+      if (written.message().ends_with("a different cluster")) return code;
       return AdviseSkip(code, stored, /*record_is_bad=*/code == kExitUsage);
     }
+    if (const Status same = context_.databases().ConfirmCluster(); !same.ok())
+      return context_.Report("import", same);
     if (malformed.has_value())
       return AdviseSkip(Report(*malformed), stored, /*record_is_bad=*/true);
     if (flaw.has_value()) return AdviseSkip(Report(*flaw), stored, /*record_is_bad=*/false);

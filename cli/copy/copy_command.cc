@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "absl/cleanup/cleanup.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "base/decimal.h"
 #include "base/posix/posix_clock.h"
@@ -32,6 +33,7 @@ constexpr Millis kPatience{60'000};
 constexpr int kRechecks = 3;
 
 bool NeedsOperator(const absl::Status& status) {
+  if (IsFromCluster(status) && absl::EndsWith(status.message(), "a different cluster")) return true;
   return absl::IsFailedPrecondition(status) || absl::IsInvalidArgument(status) ||
          absl::IsPermissionDenied(status) || absl::IsUnauthenticated(status) ||
          absl::IsUnimplemented(status);

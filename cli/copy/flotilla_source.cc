@@ -223,7 +223,7 @@ class FlotillaSource final : public Source {
     return absl::OkStatus();
   }
 
-  // The client moves on to a restored cluster without notice.
+  // The client moves on to a restored cluster without notice, and takes any other for an outage.
   absl::Status Confirm(const absl::Status& read) {
     FLOTILLA_ASSIGN_OR_RETURN(const uint64_t id, nodes_.ReadId());
     if (id == id_) return AtSource(read);
@@ -246,14 +246,14 @@ class FlotillaSource final : public Source {
     if (options_.url.database.has_value() || clock_.Now() < next_search_) return absl::OkStatus();
     const KeyRange range = KeyRange::Prefix(options_.prefix);
     const StatusOr<std::set<uint32_t>> others = clients_->FindOthers(range);
-    if (!others.ok()) return AtSource(ClusterError(others.status()));
+    if (!others.ok()) return Confirm(ClusterError(others.status()));
     std::erase_if(omissions_,
                   [&](const Omission& one) { return !others->contains(*one.database); });
     for (const uint32_t database : *others) {
       // Counting reads all keys, so it is done once.
       if (std::ranges::count(omissions_, database, &Omission::database) != 0) continue;
       const StatusOr<uint64_t> keys = (*clients_->Get(database))->Count(range);
-      if (!keys.ok()) return AtSource(ClusterError(keys.status()));
+      if (!keys.ok()) return Confirm(ClusterError(keys.status()));
       if (*keys != 0) omissions_.push_back(Omission::OfDatabase(database, *keys));
     }
     next_search_ = clock_.Now() + std::chrono::seconds(5);

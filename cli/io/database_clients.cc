@@ -1,6 +1,7 @@
 #include "cli/io/database_clients.h"
 
 #include <future>
+#include <vector>
 
 #include "kv/commands/limits.h"
 
@@ -59,6 +60,21 @@ StatusOr<std::set<uint32_t>> DatabaseClients::FindOthers(const KeyRange& range,
     }
   }
   return found;
+}
+
+Status DatabaseClients::ConfirmCluster() {
+  if (clients_.size() < 2) return Status();
+  std::vector<Future<StatusOr<BatchGetResult>>> answers;
+  for (const auto& [database, client] : clients_) {
+    if (client != nullptr && !denied_.contains(database))
+      answers.push_back(client->BatchGetAsync({}, {.level = ReadLevel::kStale}));
+  }
+  for (auto& answer : answers) {
+    // A refusal is an answer of the right cluster too.
+    Status status = answer.get().status();
+    if (status.reason() == reason::kUnreachable) return status;
+  }
+  return Status();
 }
 
 }  // namespace flotilla::cli

@@ -23,6 +23,9 @@ class DatabaseClients {
   StatusOr<KvClient*> Get(uint32_t database);
   // Returns the databases besides 0 that have keys in the range, as far as the user may read them.
   StatusOr<std::set<uint32_t>> FindOthers(const KeyRange& range, const ScanOptions& options = {});
+  // Each client stays with the cluster that it reaches first, so a late one may have found another.
+  // Fails if some client no longer reaches its own. Call it before reporting success.
+  Status ConfirmCluster();
   // Whether FindOthers has met a database that the user may not read.
   bool has_denied() const { return !denied_.empty(); }
 

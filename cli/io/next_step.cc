@@ -129,6 +129,9 @@ std::string_view NextStepForConnection(const Status& status) {
   if (is_unserved && Mentions(status, "is not a node's client port")) {
     return "set --endpoints (or FLOTILLA_ENDPOINTS) to the node's client port, as in HOST:6170";
   }
+  if (Mentions(status, "belongs to a different cluster")) {
+    return "check --endpoints; if the cluster was replaced, run the command again from the start";
+  }
   // The client reports UNREACHABLE as long as it cannot be sure that its own settings are wrong.
   const bool suspects_tls = status.reason() == reason::kUnreachable &&
                             (Mentions(status, "TLS") || Mentions(status, "certificate"));

@@ -94,8 +94,8 @@ class KvConnection {
 class KvChannel {
  public:
   virtual ~KvChannel() = default;
-  // Begins to connect: OnOpen or OnClosed comes within about a second. `events` and the channel
-  // outlive the connection.
+  // Begins to connect: OnOpen or OnClosed comes within about a second, plus the time that the node
+  // takes to name its cluster. `events` and the channel outlive the connection.
   virtual std::unique_ptr<KvConnection> Connect(const std::string& endpoint,
                                                 KvConnectionEvents& events) = 0;
 };

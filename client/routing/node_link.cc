@@ -23,7 +23,7 @@ constexpr Duration kConnectTime = std::chrono::seconds(1);
 // A node's peer port accepts the connection, but lacks the services for clients. A proxy that
 // has lost its route says the same, so this counts only for an endpoint that has never answered.
 bool IsMismatch(const Status& why, bool has_answered) {
-  return why.reason() == reason::kHandshakeFailed ||
+  return why.reason() == reason::kHandshakeFailed || why.code() == StatusCode::kUnauthenticated ||
          (why.code() == StatusCode::kUnimplemented && !has_answered);
 }
 

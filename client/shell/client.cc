@@ -84,8 +84,8 @@ class Client::Impl {
             [this] {
               return pending_bytes_.load(std::memory_order_relaxed) < 2 * kCallOverheadBytes;
             }),
-        channel_(loop_, clock_, login_, options.database),
-        watch_channel_(loop_, clock_, login_),
+        channel_(loop_, clock_, login_, cluster_, options.database),
+        watch_channel_(loop_, clock_, login_, cluster_),
         core_(std::make_unique<client::ClientCore>(
             CoreOptionsOf(options, endpoints_), clock_, loop_,
             // Only for jitter; different clients must not keep in step.
@@ -249,6 +249,7 @@ class Client::Impl {
   const std::vector<std::string> endpoints_;
   PosixClock clock_;
   client::GrpcEventLoop loop_;
+  client::KnownCluster cluster_;  // on the loop's thread
   client::GrpcKvChannel channel_;
   client::GrpcWatchChannel watch_channel_;
 

@@ -23,8 +23,9 @@ namespace flotilla::client {
 
 namespace {
 
-// KvChannel's promise: OnOpen or OnClosed within this.
 constexpr Duration kConnectLimit = std::chrono::seconds(1);
+// The first request of a connection may wait for the node to check a password.
+constexpr Duration kFirstMapLimit = std::chrono::seconds(5);
 // The poll interval while a name is being resolved. Most resolve in less than a millisecond.
 constexpr Duration kResolvePollMin = std::chrono::milliseconds(1);
 constexpr Duration kResolvePollMax = std::chrono::milliseconds(32);
@@ -41,11 +42,13 @@ constexpr int kRepliesAtOnce = 256;
 // completions, which arrive even after cancellation.
 class Stream : public std::enable_shared_from_this<Stream> {
  public:
-  Stream(GrpcEventLoop& loop, const Clock& clock, const Login& login, uint32_t database,
-         std::string endpoint, int& failed_handshakes, KvConnectionEvents& events)
+  Stream(GrpcEventLoop& loop, const Clock& clock, const Login& login, KnownCluster& known,
+         uint32_t database, std::string endpoint, int& failed_handshakes,
+         KvConnectionEvents& events)
       : loop_(loop),
         clock_(clock),
         login_(login),
+        known_(known),
         database_(database),
         endpoint_(std::move(endpoint)),
         failed_handshakes_(failed_handshakes),
@@ -76,6 +79,8 @@ class Stream : public std::enable_shared_from_this<Stream> {
   void Send(std::span<const OutgoingOperation> batch) {
     // OnClosed is on its way, and gRPC wants no other operation of the stream beside Finish.
     if (broken_) return;
+    // The client has found its cluster, or moved to a restored one, through another connection.
+    if (accepted_ != known_.id()) return context_.TryCancel();
     request_arena_.Reset();
     auto* request = google::protobuf::Arena::CreateMessage<v1::PipelineRequest>(&request_arena_);
     EncodeBatch(batch, *request, database_);
@@ -89,6 +94,13 @@ class Stream : public std::enable_shared_from_this<Stream> {
   }
 
   void RequestShardMap(Duration timeout) {
+    is_map_wanted_ = true;
+    // A request from within OnOpen gets the map that has just arrived.
+    if (is_open_) FetchShardMap(timeout);
+  }
+
+ private:
+  void FetchShardMap(Duration timeout) {
     map_context_ = std::make_unique<grpc::ClientContext>();
     map_context_->set_deadline(gpr_time_add(gpr_now(GPR_CLOCK_MONOTONIC),
                                             gpr_time_from_nanos(timeout.count(), GPR_TIMESPAN)));
@@ -97,7 +109,6 @@ class Stream : public std::enable_shared_from_this<Stream> {
     map_call_->Finish(&map_, &map_status_, map_event_.Arm(shared_from_this()));
   }
 
- private:
   void Start() {
     login_generation_ = login_.generation();
     const std::shared_ptr<grpc::Channel> channel = Dial(target_, login_);
@@ -123,7 +134,7 @@ class Stream : public std::enable_shared_from_this<Stream> {
     }
     failed_handshakes_ = 0;
     Read();
-    events_->OnOpen();
+    FetchShardMap(kFirstMapLimit);
   }
 
   void Read() {
@@ -222,18 +233,32 @@ class Stream : public std::enable_shared_from_this<Stream> {
 
   void OnShardMap(bool) {
     if (events_ == nullptr) return;
+    if (IsRenewedAfter(map_status_)) return events_->OnClosed(ReconnectAfterRenewal(endpoint_));
     if (map_status_.ok()) {
-      events_->OnShardMap(DecodeShardMap(map_));
-    } else if (IsRenewedAfter(map_status_)) {
-      events_->OnClosed(ReconnectAfterRenewal(endpoint_));
-    } else {
-      events_->OnShardMap(StatusOfCall(map_status_, target_));
+      ShardMap map = DecodeShardMap(map_);
+      const Status refusal = known_.Accept(endpoint_, map);
+      if (!refusal.ok()) return events_->OnClosed(refusal);
+      accepted_ = map.cluster;
+      return DeliverShardMap(std::move(map));
     }
+    // A new client sends nothing without a map, and reports a refused login at once.
+    const bool is_first_login =
+        known_.id().is_none() && map_status_.error_code() == grpc::StatusCode::UNAUTHENTICATED;
+    if (!is_open_ && !is_first_login) return events_->OnClosed(TakeFailure(map_status_, target_));
+    DeliverShardMap(StatusOfCall(map_status_, target_));
+  }
+
+  void DeliverShardMap(StatusOr<ShardMap> map) {
+    if (!is_open_) events_->OnOpen();
+    is_open_ = true;
+    if (events_ != nullptr && std::exchange(is_map_wanted_, false))
+      events_->OnShardMap(std::move(map));
   }
 
   GrpcEventLoop& loop_;
   const Clock& clock_;
   const Login& login_;
+  KnownCluster& known_;
   const uint32_t database_;
   const std::string endpoint_;
   int& failed_handshakes_;  // the channel's count for this endpoint
@@ -253,6 +278,7 @@ class Stream : public std::enable_shared_from_this<Stream> {
   grpc::Status status_;
   TimerId timer_ = 0;
   std::unique_ptr<HandshakeProbe> probe_;
+  bool is_open_ = false;  // OnOpen has returned
   bool gave_up_ = false;
   bool broken_ = false;
   int64_t unanswered_ = 0;
@@ -266,6 +292,8 @@ class Stream : public std::enable_shared_from_this<Stream> {
   std::unique_ptr<grpc::ClientAsyncResponseReader<v1::GetShardMapResponse>> map_call_;
   v1::GetShardMapResponse map_;
   grpc::Status map_status_;
+  bool is_map_wanted_ = false;  // by the core
+  ClusterId accepted_;          // the node's cluster
   StreamEvent<Stream> map_event_{&Stream::OnShardMap};
 };
 
@@ -288,7 +316,7 @@ class GrpcKvConnection final : public KvConnection {
 std::unique_ptr<KvConnection> GrpcKvChannel::Connect(const std::string& endpoint,
                                                      KvConnectionEvents& events) {
   return std::make_unique<GrpcKvConnection>(std::make_shared<Stream>(
-      loop_, clock_, login_, database_, endpoint, failed_handshakes_[endpoint], events));
+      loop_, clock_, login_, cluster_, database_, endpoint, failed_handshakes_[endpoint], events));
 }
 
 }  // namespace flotilla::client

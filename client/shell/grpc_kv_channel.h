@@ -8,15 +8,17 @@
 
 #include "client/routing/kv_channel.h"
 #include "client/shell/grpc_event_loop.h"
+#include "client/shell/known_cluster.h"
 #include "client/shell/login.h"
 
 namespace flotilla::client {
 
 class GrpcKvChannel final : public KvChannel {
  public:
-  // The first three outlive the channel.
-  GrpcKvChannel(GrpcEventLoop& loop, const Clock& clock, const Login& login, uint32_t database)
-      : loop_(loop), clock_(clock), login_(login), database_(database) {}
+  // The references outlive the channel.
+  GrpcKvChannel(GrpcEventLoop& loop, const Clock& clock, const Login& login, KnownCluster& cluster,
+                uint32_t database)
+      : loop_(loop), clock_(clock), login_(login), cluster_(cluster), database_(database) {}
 
   std::unique_ptr<KvConnection> Connect(const std::string& endpoint,
                                         KvConnectionEvents& events) override;
@@ -25,6 +27,7 @@ class GrpcKvChannel final : public KvChannel {
   GrpcEventLoop& loop_;
   const Clock& clock_;
   const Login& login_;
+  KnownCluster& cluster_;
   const uint32_t database_;
   std::map<std::string, int> failed_handshakes_;  // in a row, by endpoint
 };

@@ -16,6 +16,7 @@
 #include "client/shell/grpc_connection.h"
 #include "client/shell/stream_event.h"
 #include "client/wire/wire_codec.h"
+#include "flotilla/v1/cluster_service.grpc.pb.h"
 #include "flotilla/v1/error.pb.h"
 #include "flotilla/v1/watch.grpc.pb.h"
 #include <grpcpp/client_context.h>
@@ -31,6 +32,7 @@ struct GrpcWatchChannel::Connection {
   // Null until the endpoint's name is resolved.
   std::shared_ptr<grpc::Channel> channel{};
   std::unique_ptr<v1::WatchService::Stub> stub{};
+  std::unique_ptr<v1::ClusterService::Stub> cluster_stub{};
   uint64_t login_generation = 0;  // of the channel
 };
 
@@ -135,6 +137,7 @@ class GrpcWatchChannel::Call : public std::enable_shared_from_this<Call> {
       : loop_(channel.loop_),
         clock_(channel.clock_),
         login_(channel.login_),
+        cluster_(channel.cluster_),
         connection_(std::move(connection)),
         is_shared_(is_shared),
         resolve_by_(clock_.Now() + kWatchConnectLimit) {}
@@ -173,6 +176,7 @@ class GrpcWatchChannel::Call : public std::enable_shared_from_this<Call> {
       connection.login_generation = login_.generation();
       connection.channel = Dial(connection.target, login_);
       connection.stub = v1::WatchService::NewStub(connection.channel);
+      connection.cluster_stub = v1::ClusterService::NewStub(connection.channel);
     }
     login_.Sign(context_);
     if (is_shared_) {
@@ -197,6 +201,7 @@ class GrpcWatchChannel::Call : public std::enable_shared_from_this<Call> {
     is_open_ = may_write_ = false;
     loop_.Cancel(std::exchange(timer_, 0));
     context_.TryCancel();
+    if (map_event_.armed()) map_context_.TryCancel();
   }
 
   void AwaitName() {
@@ -213,7 +218,23 @@ class GrpcWatchChannel::Call : public std::enable_shared_from_this<Call> {
     if (!ok) return Finish();
     may_write_ = is_shared_;
     Write();
+    // Each call asks, because gRPC may have connected again since the last one.
+    login_.Sign(map_context_);
+    map_call_ = connection_->cluster_stub->AsyncGetShardMap(&map_context_, {}, &loop_.queue());
+    map_call_->Finish(&map_, &map_status_, map_event_.Arm(shared_from_this()));
+  }
+
+  void OnShardMap(bool) {
+    if (!is_open_) return;
+    refusal_ = map_status_.ok()
+                   ? cluster_.Accept(connection_->endpoint, DecodeShardMap(std::exchange(map_, {})))
+                   : UnlessRenewed(StatusOfCall(map_status_, connection_->target));
     Read();
+  }
+
+  // Only the data of another cluster is withheld. Its errors tell a watch that its cursor is lost.
+  void PassOn(v1::WatchResponse& response, Stream& stream) const {
+    refusal_.ok() ? stream.OnResponse(response) : stream.OnEnd(refusal_);
   }
 
   // The commands of one turn of the loop leave together.
@@ -258,7 +279,7 @@ class GrpcWatchChannel::Call : public std::enable_shared_from_this<Call> {
     // A cleared message would keep the memory of its largest response.
     if (!is_shared_) {
       v1::WatchResponse response = std::exchange(response_, {});
-      return streams_.begin()->second->OnResponse(response);
+      return PassOn(response, *streams_.begin()->second);
     }
     v1::WatchManyResponse message = std::exchange(results_, {});
     Read();
@@ -267,7 +288,7 @@ class GrpcWatchChannel::Call : public std::enable_shared_from_this<Call> {
       const auto found = streams_.find(result.watch_id());
       if (found == streams_.end()) continue;
       if (result.has_response()) {
-        found->second->OnResponse(*result.mutable_response());
+        PassOn(*result.mutable_response(), *found->second);
       } else {
         found->second->OnEnd(
             UnlessRenewed(StatusOfWatchError(result.error(), connection_->endpoint)));
@@ -314,6 +335,7 @@ class GrpcWatchChannel::Call : public std::enable_shared_from_this<Call> {
   GrpcEventLoop& loop_;
   const Clock& clock_;
   const Login& login_;
+  KnownCluster& cluster_;
   const std::shared_ptr<Connection> connection_;
   const bool is_shared_;
   const MonoTime resolve_by_;
@@ -336,6 +358,13 @@ class GrpcWatchChannel::Call : public std::enable_shared_from_this<Call> {
   StreamEvent<Call> write_{&Call::OnWritten};
   StreamEvent<Call> read_{&Call::OnRead};
   StreamEvent<Call> finish_{&Call::OnFinished};
+
+  grpc::ClientContext map_context_;
+  std::unique_ptr<grpc::ClientAsyncResponseReader<v1::GetShardMapResponse>> map_call_;
+  v1::GetShardMapResponse map_;
+  grpc::Status map_status_;
+  Status refusal_;  // OK if the node belongs to the client's cluster
+  StreamEvent<Call> map_event_{&Call::OnShardMap};
 };
 
 GrpcWatchChannel::Stream::~Stream() { call_->Remove(id_); }

@@ -12,15 +12,17 @@
 
 #include "client/coordination/watch_channel.h"
 #include "client/shell/grpc_event_loop.h"
+#include "client/shell/known_cluster.h"
 #include "client/shell/login.h"
 
 namespace flotilla::client {
 
 class GrpcWatchChannel final : public WatchChannel {
  public:
-  // All three outlive the channel.
-  GrpcWatchChannel(GrpcEventLoop& loop, const Clock& clock, const Login& login)
-      : loop_(loop), clock_(clock), login_(login) {}
+  // The references outlive the channel.
+  GrpcWatchChannel(GrpcEventLoop& loop, const Clock& clock, const Login& login,
+                   KnownCluster& cluster)
+      : loop_(loop), clock_(clock), login_(login), cluster_(cluster) {}
 
   std::unique_ptr<WatchStream> Open(const std::string& endpoint, const WatchRequest& request,
                                     WatchStreamEvents& events) override;
@@ -36,6 +38,7 @@ class GrpcWatchChannel final : public WatchChannel {
   GrpcEventLoop& loop_;
   const Clock& clock_;
   const Login& login_;
+  KnownCluster& cluster_;
   // Each call shares ownership of its connection.
   std::vector<std::shared_ptr<Connection>> connections_;
 };

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "flotilla/client.h"
+#include "flotilla/v1/cluster_service.grpc.pb.h"
 #include "flotilla/v1/watch.grpc.pb.h"
 #include <grpcpp/server.h>
 #include <grpcpp/server_builder.h>
@@ -13,6 +14,14 @@
 
 namespace flotilla {
 namespace {
+
+class ClusterIdService final : public v1::ClusterService::Service {
+  grpc::Status GetShardMap(grpc::ServerContext*, const v1::GetShardMapRequest*,
+                           v1::GetShardMapResponse* response) override {
+    response->set_cluster_id(1);
+    return grpc::Status::OK;
+  }
+};
 
 // Gives each watch ten responses, whose cursors are its key and a number.
 class WatchOnlyServer final : public v1::WatchService::Service {
@@ -22,7 +31,7 @@ class WatchOnlyServer final : public v1::WatchService::Service {
   explicit WatchOnlyServer(bool has_watch_many) : has_watch_many_(has_watch_many) {
     grpc::ServerBuilder builder;
     builder.AddListeningPort("127.0.0.1:0", grpc::InsecureServerCredentials(), &port_);
-    server_ = builder.RegisterService(this).BuildAndStart();
+    server_ = builder.RegisterService(this).RegisterService(&cluster_).BuildAndStart();
   }
   ~WatchOnlyServer() override { server_->Shutdown(std::chrono::system_clock::time_point()); }
 
@@ -68,6 +77,7 @@ class WatchOnlyServer final : public v1::WatchService::Service {
   const bool has_watch_many_;
   std::atomic<int> calls_ = 0;
   int port_ = 0;
+  ClusterIdService cluster_;
   std::unique_ptr<grpc::Server> server_;
 };
 

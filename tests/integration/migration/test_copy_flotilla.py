@@ -58,6 +58,19 @@ def test_a_standby_outlives_restarts_and_its_source(make_flotilla: Callable[...,
     assert not differences(rows, target.dump())
 
 
+def test_a_replaced_target_stops_the_copier(make_flotilla: Callable[..., Target]) -> None:
+    source, target = make_flotilla("source"), make_flotilla("target")
+    node, = target.nodes
+    with target.following(source.url) as copier:
+        target.await_copy()
+        node.kill()
+        shutil.rmtree(node.data)
+        node.start()
+        source.write(ROWS)
+        assert copier.wait(60) == 4 and "a different cluster" in target.notes()
+    assert not target.dump()
+
+
 @pytest.mark.parametrize("is_copier_down", [False, True])
 def test_ttls_that_an_outage_extends(make_flotilla: Callable[..., Target], target: Target,
                                      is_copier_down: bool) -> None:
