@@ -72,6 +72,14 @@ TEST_F(ReadOfLetters, ScanReturnsAllRowsInOrder) {
   EXPECT_EQ(result.resume_key, std::nullopt);
 }
 
+// Otherwise the engine would step over all deleted rows between the end and the next key.
+TEST_F(ReadOfLetters, ScanTellsTheEngineWhereItEnds) {
+  Scan({.from = "b", .to = "d"});
+  EXPECT_EQ(shard_.state().last_bound(), DataRowKey(0, "d"));
+  Scan({});
+  EXPECT_EQ(shard_.state().last_bound(), DataRowsEnd(0));
+}
+
 TEST_F(ReadOfLetters, ScanIncludesItsStartAndNotItsEnd) {
   EXPECT_THAT(Keys(Scan({.from = "b", .to = "d"})), ElementsAre("b", "c"));
   EXPECT_THAT(Keys(Scan({.from = "b", .to = "d", .reverse = true})), ElementsAre("c", "b"));

@@ -30,6 +30,8 @@ class MemoryState final : public storage::StateReader {
   const Rows& rows() const { return rows_; }
   // How often Get was called.
   int gets() const { return gets_; }
+  // The upper bound of the last SeekWithin.
+  const std::string& last_bound() const { return last_bound_; }
 
   absl::StatusOr<std::optional<std::string>> Get(std::string_view key) const override {
     ++gets_;
@@ -38,15 +40,19 @@ class MemoryState final : public storage::StateReader {
     return row->second;
   }
   std::unique_ptr<storage::RowIterator> NewIterator() const override {
-    return std::make_unique<Iterator>(rows_);
+    return std::make_unique<Iterator>(rows_, last_bound_);
   }
 
  private:
   class Iterator final : public storage::RowIterator {
    public:
-    explicit Iterator(const Rows& rows) : rows_(rows), at_(rows.end()) {}
+    Iterator(const Rows& rows, std::string& bound) : rows_(rows), bound_(bound), at_(rows.end()) {}
 
     void Seek(std::string_view key) override { at_ = rows_.lower_bound(key); }
+    void SeekWithin(std::string_view from, std::string_view to) override {
+      bound_ = to;
+      Seek(from);
+    }
     void SeekForPrev(std::string_view key) override { StepBackFrom(rows_.upper_bound(key)); }
     void Next() override { ++at_; }
     void Prev() override { StepBackFrom(at_); }
@@ -61,11 +67,13 @@ class MemoryState final : public storage::StateReader {
     }
 
     const Rows& rows_;
+    std::string& bound_;
     Rows::const_iterator at_;
   };
 
   Rows rows_;
   mutable int gets_ = 0;
+  mutable std::string last_bound_;
 };
 
 }  // namespace flotilla::tests
