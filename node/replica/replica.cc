@@ -338,8 +338,10 @@ void Replica::ApplyNext() {
 
 // A row costs much less in a large batch. Each tick brings a turn, which looks at the time again.
 bool Replica::ShouldDelayApply() {
-  return HasLeader() && !shared_.phase.holds_snapshot() &&
-         apply_queue_.bytes() < context_.options.gather_bytes &&
+  // The core accepts no entries beyond its limit, so waiting for more would stall the leader.
+  const size_t most_bytes =
+      std::min(context_.options.gather_bytes, context_.options.raft.max_unapplied_bytes / 2);
+  return HasLeader() && !shared_.phase.holds_snapshot() && apply_queue_.bytes() < most_bytes &&
          shared_.Now() < shared_.apply_started + context_.options.gather_for &&
          apply_queue_.MayBeAppliedLate();
 }

@@ -90,6 +90,7 @@ inline constexpr RegressionSeed kStoreRegressions[] = {
     {55, "switching access control on read only the first page of the nodes that know the users"},
     {426, "an EXPIRE overtook the event of an earlier transaction in its slot"},
     {27, "with users: a reap in the entry of a split deleted a locked key of the child"},
+    {53070741, "followers waited for a larger batch while they refused further entries"},
     {193, "with users: a script that caught a size error and failed later lost its writes"},
     {180, "a node with an old policy denied a new administrator the list of leases"},
     {1798629276226, "a script that came under an unconfirmed policy skipped the check of its keys"},

@@ -2,6 +2,7 @@
 #include <chrono>
 #include <string>
 
+#include "node/replica/apply_queue.h"
 #include "tests/node/node_rig.h"
 #include <gtest/gtest.h>
 
@@ -73,6 +74,20 @@ TEST_F(ApplierTest, ARepeatedPutIsHandedOverBecauseItsAnswerIsRead) {
                   .sequence = 1};
   EXPECT_TRUE(WritesInPlace(put));
   EXPECT_FALSE(WritesInPlace(put));
+}
+
+TEST(ApplyQueue, TheRestOfABatchDoesNotWaitAgain) {
+  const std::string put = kv::EncodeCommand(PutCommand("k", "v"));
+  const std::vector<std::string_view> commands{put};
+  raft::Entry entry;
+  entry.kind = raft::EntryKind::kCommand;
+  entry.payload = MakeBytes(kv::EncodeEntryPayload(WallTime(), commands, {}));
+  ApplyQueue queue;
+  queue.PutBack({entry});
+  EXPECT_FALSE(queue.MayBeAppliedLate());
+  queue.TakeAll();
+  queue.Add(entry);
+  EXPECT_TRUE(queue.MayBeAppliedLate());
 }
 
 TEST_F(ApplierTest, AFollowerGathersPutsForALimitedTime) {
