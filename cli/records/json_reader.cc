@@ -16,8 +16,9 @@ using nlohmann::json;
 
 constexpr const char* kShape = R"(a record is written {"key":"a","value":"1"})";
 
-// A record needs little. The rest is for the fields of other programs, which import ignores.
-constexpr JsonLimits kRecordLimits{.depth = 1000, .values = 100'000};
+// The widest stream entry counts as 131,072 values if its strings are in base64. The depth is for
+// the fields of other programs, which import ignores.
+constexpr JsonLimits kRecordLimits{.depth = 1000, .values = 200'000};
 
 // Other numbers are refused, because parsing loses their spelling.
 StatusOr<std::string> FieldOf(const json& object, const std::string& name) {

@@ -51,9 +51,9 @@ TEST_F(CliTest, ImportRefusesARecordBeyondALimitInEitherLayout) {
     return R"({"key":"a","value":"1","other":)" + other + "}";
   };
   const std::string deep = record(std::string(1000, '[') + std::string(1000, ']'));
-  const std::string wide = record(ListOfCopies("0", 100'000));
+  const std::string wide = record(ListOfCopies("0", 200'000));
   EXPECT_THAT(Run({"import"}, deep + "\n").err, ::testing::HasSubstr("1000 levels"));
-  EXPECT_THAT(Run({"import"}, "[" + wide + "]").err, ::testing::HasSubstr("limit is 100000"));
+  EXPECT_THAT(Run({"import"}, "[" + wide + "]").err, ::testing::HasSubstr("limit is 200000"));
   EXPECT_EQ(Run({"get", "a"}).code, 3);
   EXPECT_EQ(Run({"import"}, record(ListOfCopies("[[0]]", 1000)) + "\n").code, 0);
 }

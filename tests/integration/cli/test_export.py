@@ -96,8 +96,9 @@ def test_the_largest_stream_entries_survive_export_and_import(
     assert b"at most 32768 fields" in redis("XADD", "wide", "*", *["", ""] * 32_769)
     for count in 32_768, 20_000, 32_768, 4_000, 32_768:
         redis("XADD", "wide", "*", *["", ""] * count)
+        redis("XADD", "binary", "*", *[b"\xff", b"\xfe"] * count)
     shell.run("flotilla export one && flotilla del --all && flotilla import one")
-    assert redis("XLEN", "wide") == b":5\r\n"
+    assert redis("XLEN", "wide") == redis("XLEN", "binary") == b":5\r\n"
     assert redis("XRANGE", "stream", "-", "+") == b"*1\r\n*2\r\n$3\r\n1-1\r\n" + encode(*fields)
 
 
