@@ -63,7 +63,8 @@ def gtests(preset: str, binaries: Mapping[pathlib.Path, str], built: Job, seeds:
     scale = max(1, int(seeds or 0) / SEEDS[preset])
     suffix = "" if preset == "release" else f" ({preset})"
     for binary, label in binaries.items():
-        lane, shards, options = Lane.FOREGROUND, 1, environment
+        # ThreadSanitizer slows the larger binaries down too much for one job.
+        lane, shards, options = Lane.FOREGROUND, 8 if preset == "tsan" else 1, environment
         if label == "simulation":
             lane, shards, options = Lane.BACKGROUND, 4 * CORES, environment | SHORT_STACKS
         for shard in range(shards):
