@@ -256,7 +256,10 @@ void NodeImpl::Tick() {
   if (state_.ticks % kTicksBetweenLogChecks == 0) {
     for (const ShardId shard : log_->GroupsPinningOldest()) replicas_->ShrinkLogOf(shard);
   }
-  if (state_.ticks % kTicksBetweenSavings == 0 && state_.disk_low) replicas_->SaveLogSpace();
+  if (state_.disk_low) {
+    const uint64_t ticks = log_->Status().disk_full ? kTicksBetweenLogChecks : kTicksBetweenSavings;
+    if (state_.ticks % ticks == 0) replicas_->SaveLogSpace();
+  }
   if (state_.phase == NodePhase::kServing && state_.ticks % kTicksBetweenFoundings == 0) {
     replicas_->FoundMissing();
     replicas_->AskAboutReplicas();

@@ -33,8 +33,8 @@ node::NodeOptions NodeOptionsOf(const ServerOptions& options) {
   node.raft.heartbeat_ticks = static_cast<int>(options.heartbeat_ticks);
   node.raft.quorum_of_one = options.breakage.quorum_of_one;
   node.disk_reserve_bytes = MinFreeBytesOf(options);
-  // If the log had to leave more space free than the engines, their flushes could stop it.
-  node.log.max_keep_free_bytes = BytesThatEnginesLeaveFree(options);
+  // With more, the engines could stop the log. With less, it could stop the flushes that free it.
+  node.log.max_keep_free_bytes = BytesThatEnginesLeaveFree(options) / 4 * 3;
   return node;
 }
 

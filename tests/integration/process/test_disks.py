@@ -227,6 +227,25 @@ def test_the_log_draws_on_the_reserve_after_large_writes(
 
 
 @as_root
+@pytest.mark.parametrize("segment", [4, 64])
+def test_a_log_that_deletes_have_filled_frees_itself(
+        make_cluster: Callable[..., GrpcCluster], tmp_path: pathlib.Path, segment: int) -> None:
+    with small_disk(tmp_path / "disk", 400) as disk:
+        cluster = make_cluster(1, ["--shards=2", "--min-free-space=128MiB",
+                                   f"--log.segment-size={segment}MiB"], disk)
+        node, (port,) = cluster.nodes[0], add_redis_ports(cluster)
+        node.log = tmp_path / "node.log"
+        cluster.start()
+        wire, keys = Wire(port), [f"{{tag}}{i:04000}" for i in range(50)]
+        wait_until(lambda: (node.data / "RESERVE").stat().st_size == 64 << 20, "it has a reserve")
+        take_all_space(disk / "ballast")
+        # Together, these are larger than the log and the reserve.
+        for _ in range(750):
+            wait_until(lambda: wire("del", *keys) == b":0\r\n", "it takes deletes")
+        cluster.stop()
+
+
+@as_root
 def test_deletes_on_a_full_disk_do_not_disturb_a_backup(
         program: pathlib.Path, make_cluster: Callable[..., GrpcCluster],
         tmp_path: pathlib.Path) -> None:
