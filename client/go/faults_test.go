@@ -215,10 +215,10 @@ func TestSmallMessagesDoNotStallAWatch(t *testing.T) {
 		appends = append(appends, OpAppend(key, []byte("x")))
 	}
 	next := pull(t, c.Watch(within(t, 30*time.Second), Prefix("{large}"), WatchOptions{}))
-	_, err := next()
+	batch := must(next())
 	must(c.Batch(ctx, appends...))
-	for err == nil {
-		_, err = next()
+	for len(batch.Events) == 0 {
+		batch = must(next())
 	}
-	matches(t, err, ErrInvalidRequest)
+	equal(t, len(batch.Events), len(appends))
 }

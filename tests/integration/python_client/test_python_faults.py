@@ -370,7 +370,7 @@ def test_a_request_above_a_lowered_message_limit_fails_alone(
     asyncio.run(main())
 
 
-def test_a_watch_reports_events_above_a_lowered_message_limit(
+def test_a_watch_gets_a_whole_write_above_a_lowered_message_limit(
         make_cluster: Callable[..., GrpcCluster]) -> None:
     keys = [f"{{large}}{number}" for number in range(8)]
     with Client(make_cluster(1, SMALL_MESSAGES).start().nodes[0].client, timeout=30) as client:
@@ -378,8 +378,8 @@ def test_a_watch_reports_events_above_a_lowered_message_limit(
             client.put(key, bytes(500_000))
         with client.watch(prefix="{large}") as watch:
             client.batch(Op.append(key, "x") for key in keys)
-            with pytest.raises(flotilla.InvalidRequest, match="max-message-size"):
-                wait_until(lambda: watch.next(20).events, "the watch fails", 20)
+            events = wait_until(lambda: watch.next(20).events, "the events arrive", 20)
+            assert [event.entry.key for event in events] == [key.encode() for key in keys]
 
 
 def test_unsent_requests_for_a_paused_node_neither_pile_up_nor_block_the_client(
