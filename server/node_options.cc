@@ -33,8 +33,9 @@ node::NodeOptions NodeOptionsOf(const ServerOptions& options) {
   node.raft.heartbeat_ticks = static_cast<int>(options.heartbeat_ticks);
   node.raft.quorum_of_one = options.breakage.quorum_of_one;
   node.disk_reserve_bytes = MinFreeBytesOf(options);
+  node.log.keep_free_bytes = BytesThatEnginesLeaveFree(options);
   // With more, the engines could stop the log. With less, it could stop the flushes that free it.
-  node.log.max_keep_free_bytes = BytesThatEnginesLeaveFree(options) / 4 * 3;
+  node.log.keep_free_bytes_when_full = node.log.keep_free_bytes / 4 * 3;
   return node;
 }
 

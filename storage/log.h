@@ -127,8 +127,11 @@ struct LogOptions {
   uint64_t segment_bytes = 64ull << 20;
   // Above this size, GroupsPinningOldest names the groups that keep the oldest segments in use.
   uint64_t budget_bytes = 1ull << 30;
-  // Caps the free space that a new segment must leave, once the log has reported a full disk.
-  uint64_t max_keep_free_bytes = UINT64_MAX;
+  // The log reports a full disk if a new segment would leave less free space than this, or less
+  // than half a segment.
+  uint64_t keep_free_bytes = 0;
+  // If set, a new segment need leave only this much once the log has reported a full disk.
+  std::optional<uint64_t> keep_free_bytes_when_full{};
   uint64_t max_batch_bytes = 16ull << 20;
   // LogStatus::overloaded is set while more bytes than this wait for the disk.
   uint64_t max_queued_bytes = 128ull << 20;
@@ -149,7 +152,7 @@ struct LogStatus {
   // More than LogOptions::max_queued_bytes wait for the disk. The owner should refuse new work.
   bool overloaded = false;
   uint64_t bytes = 0;  // of live segments
-  // Of those before the newest, which are the ones that can be released.
+  // The size of all live segments but the newest. Only these can be released.
   uint64_t closed_bytes = 0;
   uint64_t queued_bytes = 0;
   Lsn durable_lsn;

@@ -160,11 +160,12 @@ void SegmentPool::StartPreparation() {
   job->least_bytes = std::max(wanted_bytes_, std::min(kLeastSegmentBytes, usual));
   // Leave engines the space they need to compact. The first segment is exempt: the node needs it to
   // run.
-  job->keep_free_bytes = is_first_ ? 0 : options_.segment_bytes / 2;
-  // Releasing old segments takes a record, and so a segment. The log therefore reports a full disk,
-  // which stops further writes, while it still has some room.
-  if (const uint64_t floor = options_.max_keep_free_bytes; floor != UINT64_MAX && !is_first_)
-    job->keep_free_bytes = disk_full_ ? floor : std::max(job->keep_free_bytes, floor / 3 * 4);
+  if (!is_first_) {
+    const uint64_t keep = std::max(options_.segment_bytes / 2, options_.keep_free_bytes);
+    // Releasing old segments takes a record, and so a segment. The log therefore reports a full
+    // disk, which stops further writes, while it still has some room.
+    job->keep_free_bytes = disk_full_ ? options_.keep_free_bytes_when_full.value_or(keep) : keep;
+  }
   job->take_bytes = options_.segment_bytes;
   job->zero_fill = usual_batch_bytes_ < kLargeBatchBytes;
   job->dir = options_.dir;
