@@ -9,6 +9,7 @@
 
 #include "cli/commands/import_window.h"
 #include "cli/commands/transfer_commands.h"
+#include "cli/io/next_step.h"
 #include "cli/records/collection_check.h"
 #include "cli/records/foreign_data.h"
 #include "cli/records/input_form.h"
@@ -183,7 +184,7 @@ class Importer {
       const ExitCode code =
           context_.ReportWrite("import, record " + std::to_string(stored + 1), written);
       // The other cluster lacks the records that --skip would leave out.
-      if (written.message().ends_with("a different cluster")) return code;
+      if (ReportsDifferentCluster(written.message())) return code;
       return AdviseSkip(code, stored, /*record_is_bad=*/code == kExitUsage);
     }
     if (const Status same = context_.databases().ConfirmCluster(); !same.ok())

@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "absl/cleanup/cleanup.h"
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "base/decimal.h"
 #include "base/posix/posix_clock.h"
@@ -21,6 +20,7 @@
 #include "cli/copy/switch_commands.h"
 #include "cli/copy/target_writer.h"
 #include "cli/io/client_port.h"
+#include "cli/io/next_step.h"
 
 namespace flotilla::cli::copy {
 
@@ -33,7 +33,7 @@ constexpr Millis kPatience{60'000};
 constexpr int kRechecks = 3;
 
 bool NeedsOperator(const absl::Status& status) {
-  if (IsFromCluster(status) && absl::EndsWith(status.message(), "a different cluster")) return true;
+  if (IsFromCluster(status) && ReportsDifferentCluster(std::string(status.message()))) return true;
   return absl::IsFailedPrecondition(status) || absl::IsInvalidArgument(status) ||
          absl::IsPermissionDenied(status) || absl::IsUnauthenticated(status) ||
          absl::IsUnimplemented(status);

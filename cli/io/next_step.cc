@@ -129,7 +129,7 @@ std::string_view NextStepForConnection(const Status& status) {
   if (is_unserved && Mentions(status, "is not a node's client port")) {
     return "set --endpoints (or FLOTILLA_ENDPOINTS) to the node's client port, as in HOST:6170";
   }
-  if (Mentions(status, "belongs to a different cluster")) {
+  if (ReportsDifferentCluster(status.message())) {
     return "check --endpoints; if the cluster was replaced, run the command again from the start";
   }
   // The client reports UNREACHABLE as long as it cannot be sure that its own settings are wrong.
@@ -139,6 +139,10 @@ std::string_view NextStepForConnection(const Status& status) {
     return "check --certs and --endpoints; see docs/troubleshooting.md#tls-and-login";
   }
   return "";
+}
+
+bool ReportsDifferentCluster(std::string_view message) {
+  return message.find("belongs to a different cluster") != std::string_view::npos;
 }
 
 }  // namespace flotilla::cli

@@ -16,6 +16,10 @@ std::string NextStepFor(const Status& status, std::string_view command);
 // credentials. It holds whatever the command is. Empty for any other failure.
 std::string_view NextStepForConnection(const Status& status);
 
+// Whether the client has refused a node because another cluster has taken over its address. Only
+// the message says so: programs rely on the reason UNREACHABLE for this failure.
+bool ReportsDifferentCluster(std::string_view message);
+
 }  // namespace flotilla::cli
 
 #endif  // FLOTILLA_CLI_IO_NEXT_STEP_H_
