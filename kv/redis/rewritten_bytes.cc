@@ -33,8 +33,8 @@ std::optional<Words> ReadOfMovedElement(const Words& words) {
   if (IsSetMove(words)) return Words{"exists", words[1]};
   const Command* const command = words.size() < 3 ? nullptr : FindCommand(words[0]);
   if (command == nullptr || !command->Has(kMoves)) return std::nullopt;
-  const bool names_ends = words.size() > 4;
-  return Words{"lindex", words[1], names_ends && Is(words[3], "left") ? "0" : "-1"};
+  const bool has_directions = words.size() > 4;
+  return Words{"lindex", words[1], has_directions && Is(words[3], "left") ? "0" : "-1"};
 }
 
 // Returns nullopt for a reply that is no integer.

@@ -37,7 +37,7 @@ struct PageEntry {
 void PutPageEntry(std::string& out, const PageEntry& entry);
 
 // Every command scans pages, so short numbers are decoded without a call.
-[[gnu::always_inline]] inline uint64_t TakePageNumber(Decoder& in) {
+[[gnu::always_inline]] inline uint64_t TakeVarint(Decoder& in) {
   const std::string_view rest = in.rest();
   uint64_t value = 0;
 #pragma GCC unroll 4
@@ -57,10 +57,10 @@ void PutPageEntry(std::string& out, const PageEntry& entry);
 }
 
 [[gnu::always_inline]] inline PageEntry TakePageEntry(Decoder& in) {
-  const uint64_t tag = TakePageNumber(in);
+  const uint64_t tag = TakeVarint(in);
   const std::string_view text = in.Raw(tag / 2);
   if (tag % 2 == 0) return {text, 0, 1, text.size()};
-  return {text, TakePageNumber(in), TakePageNumber(in), TakePageNumber(in)};
+  return {text, TakeVarint(in), TakeVarint(in), TakeVarint(in)};
 }
 
 inline bool IsLargeElement(uint64_t page) { return page % 2 == 1; }

@@ -132,6 +132,9 @@ struct NodeOptions {
   // The comparisons of all shards share this rate (0: no limit), and read pages of this size.
   uint64_t scrub_bytes_per_second = 4 << 20;
   uint32_t scrub_page_bytes = 512 << 10;
+
+  // The free space that new replicas, snapshots and splits must leave for existing replicas.
+  uint64_t BytesThatCopiesLeaveFree() const { return disk_reserve_bytes / 2; }
 };
 
 }  // namespace flotilla::node

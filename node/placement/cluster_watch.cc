@@ -170,7 +170,7 @@ absl::Status CheckRoom(NodeId node, const ShardReport& shard, const ClusterRepor
 absl::Status CheckRoom(const sharding::Step& step, const ShardReport& shard,
                        const ClusterReports& reports, Duration down_after) {
   if (std::holds_alternative<sharding::SplitShard>(step)) {
-    // A majority is too few, because the other members must apply the split as well.
+    // Every member applies the split, so each of them needs the space.
     for (const sharding::ReplicaPlace& place : shard.claim.configuration.replicas) {
       if (DowntimeOf(place.node, reports, down_after).has_value()) continue;
       FLOTILLA_RETURN_IF_ERROR(CheckRoom(place.node, shard, reports));

@@ -152,7 +152,7 @@ class Planner {
   }
 
   // A kept parent makes the child when it runs again, but not on a node that has made it before.
-  bool IsOwed(ShardId child) const {
+  bool ParentWillCreate(ShardId child) const {
     return !survivors_.most_advanced().contains(child) &&
            std::ranges::any_of(kept_, [&](ShardId parent) {
              const ReplicaSurvey& best = *survivors_.most_advanced().at(parent).survey;
@@ -165,7 +165,7 @@ class Planner {
     ShardPlan& shard = plan_.shards.emplace_back();
     shard.descriptor = descriptor;
     NoteMembers(shard);
-    if (kept_.contains(descriptor.shard) || IsOwed(descriptor.shard)) return;
+    if (kept_.contains(descriptor.shard) || ParentWillCreate(descriptor.shard)) return;
     // Every copy of the shard map must yield to the new slot range.
     if (descriptor.shard != kv::kMetadataShard) {
       shard.descriptor.version = highest_.version + kSmallLeap;

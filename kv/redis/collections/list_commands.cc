@@ -118,10 +118,10 @@ Reply ListMultiPop(const Request& request) {
 
 Reply ListMove(const Request& request) {
   const Words& words = request.words;
-  const bool names_ends = request.name().ends_with("move");
-  const bool from_left = names_ends && Is(words[3], "left");
-  const bool to_left = !names_ends || Is(words[4], "left");
-  if (names_ends && !from_left && !Is(words[3], "right")) return kSyntaxError;
+  const bool has_directions = request.name().ends_with("move");
+  const bool from_left = has_directions && Is(words[3], "left");
+  const bool to_left = !has_directions || Is(words[4], "left");
+  if (has_directions && !from_left && !Is(words[3], "right")) return kSyntaxError;
   if (!to_left && !Is(words[4], "right")) return kSyntaxError;
   if (request.name().starts_with('b')) {
     if (const std::optional<Reply> error = CheckTimeout(words.back())) return *error;

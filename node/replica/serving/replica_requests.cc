@@ -54,11 +54,11 @@ bool HasRedisCommands(const kv::Operation& operation) {
                           : std::holds_alternative<kv::redis::Call>(operation);
 }
 
-bool StoresGetsInSession(const kv::Command& command) {
+bool StoresGetsInSession(const kv::Command& command, std::span<const kv::redis::Call> to_measure) {
   if (!command.identity.session.has_value()) return false;
   if (const auto* begin = std::get_if<kv::BeginTxn>(&command.operation))
     return !GetsAmong(begin->body.operations).empty();
-  return !HasRedisCommands(command.operation) && !CallsToMeasure(command, {}).empty();
+  return !HasRedisCommands(command.operation) && !to_measure.empty();
 }
 
 // Adds up the values that a delete only compares or looks for, if they are longer than any key.
@@ -177,13 +177,13 @@ void ReplicaRequests::AdmitOnLowDisk(PendingWrite write, kv::LazyCommand& comman
     write.request.command = MakeBytes(kv::EncodeCommand(*decoded));
     return Queue(std::move(write), command);
   }
+  std::vector<kv::redis::Call> calls =
+      CallsToMeasure(*decoded, shared_.applied.descriptor.slot_range);
   // Short answers pass the measurement below, but they add up in sessions and free nothing.
-  if (StoresGetsInSession(*decoded)) {
+  if (StoresGetsInSession(*decoded, calls)) {
     std::optional<Error> refusal = TakeRoomToRewrite(kAsSmallAsADelete + 1);
     if (refusal.has_value()) return write.Answer({.error = *std::move(refusal), .result = {}});
   }
-  std::vector<kv::redis::Call> calls =
-      CallsToMeasure(*decoded, shared_.applied.descriptor.slot_range);
   uint64_t bytes = BytesOfLongOperands(*decoded, shared_.applied.limits);
   if (calls.empty()) {
     std::optional<Error> refusal = TakeRoomToRewrite(bytes);

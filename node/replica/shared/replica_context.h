@@ -129,7 +129,8 @@ struct ReplicaContext {
   bool LacksSpace() const { return node.disk_low || log.Status().disk_full; }
   // The free space that a snapshot or a split may take.
   uint64_t RoomForCopies() const {
-    return node.free_disk_bytes - std::min(node.free_disk_bytes, options.disk_reserve_bytes / 2);
+    return node.free_disk_bytes -
+           std::min(node.free_disk_bytes, options.BytesThatCopiesLeaveFree());
   }
   // Takes bytes of HostState::rewrite_bytes_max. Returns false if too few are left.
   bool TakeRoomToRewrite(uint64_t bytes) {

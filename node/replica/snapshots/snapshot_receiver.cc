@@ -19,10 +19,9 @@ FLOTILLA_LIMIT(Duration, kSlotKept, 15s, 3s);
 // what a shard needs for a majority.
 FLOTILLA_LIMIT(Duration, kFirstPatience, 1500ms, 750ms);
 
-// The last free space is reserved for existing replicas.
 absl::Status CheckSpace(Disk& disk, const NodeOptions& options, uint64_t bytes) {
   FLOTILLA_ASSIGN_OR_RETURN(const uint64_t free, disk.FreeBytes(options.data_dir));
-  const uint64_t needed = bytes + options.disk_reserve_bytes / 2;
+  const uint64_t needed = bytes + options.BytesThatCopiesLeaveFree();
   if (free >= needed) return absl::OkStatus();
   return absl::ResourceExhaustedError("the disk is full: " + std::to_string(free) +
                                       " bytes free, " + std::to_string(needed) + " needed");

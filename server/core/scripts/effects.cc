@@ -70,10 +70,10 @@ void Effects::RecordAcrossSlots(const kv::redis::Command& command, Words words,
     Record({"srem", words[1], words[3]});
     Record({"sadd", words[2], words[3]});
   } else if (command.Has(kv::redis::kMoves)) {
-    const bool names_ends = words.size() > 4;
+    const bool has_directions = words.size() > 4;
     const size_t start = reply.find('\n') + 1;
-    Record({names_ends && Is(words[3], "left") ? "lpop" : "rpop", words[1]});
-    Record({names_ends && Is(words[4], "right") ? "rpush" : "lpush", words[2],
+    Record({has_directions && Is(words[3], "left") ? "lpop" : "rpop", words[1]});
+    Record({has_directions && Is(words[4], "right") ? "rpush" : "lpush", words[2],
             reply.substr(start, reply.size() - start - 2)});
   } else if (name.find("pop") != std::string_view::npos) {
     // Of its keys, only the one remains that had an element.
