@@ -17,6 +17,7 @@ namespace flotilla::storage {
 namespace {
 
 using Kind = LevelDBFileName::Kind;
+using Priority = BackgroundPool::Priority;
 
 class NoLock : public leveldb::FileLock {};
 
@@ -252,6 +253,7 @@ leveldb::Status LevelDBEnv::NewWritableFile(const std::string& path,
   if (name.kind == Kind::kTable) {
     MutexLock lock(mu_);
     unnamed_tables_.push_back(path);
+    table_created_at_ = world_.clock.Now();
   }
   WritableFileEvents events{
       .allowed = [this] { return CheckWritable(); },
@@ -284,7 +286,9 @@ absl::Status LevelDBEnv::Synced(const std::string& path, uint64_t bytes) {
     // The record ends the job, or names the table of a flush in the middle of a compaction.
     if (!unnamed_tables_.empty()) unnamed_tables_.pop_back();
   }
-  return is_new ? world_.disk.SyncDir(dir_) : absl::OkStatus();
+  if (is_new) FLOTILLA_RETURN_IF_ERROR(world_.disk.SyncDir(dir_));
+  if (name.kind == Kind::kTable) PauseAfterTable();
+  return absl::OkStatus();
 }
 
 leveldb::Status LevelDBEnv::RenameFile(const std::string& from, const std::string& to) {
@@ -432,11 +436,30 @@ void LevelDBEnv::Enqueue(Task job, bool is_resumed) {
 
 // LevelDB's next job flushes if there is a memtable to flush, whatever it was scheduled for. A
 // split waits for that, and must not wait for the compactions of other databases.
+Priority LevelDBEnv::JobPriority() const {
+  if (is_closing_ || durability_.flushing()) return Priority::kHigh;
+  return is_behind_ || compaction_needs_ > 0 ? Priority::kNormal : Priority::kLow;
+}
+
+// A low priority does not keep a compaction from saturating the disk, where it delays the log's
+// syncs. So it runs only half of the time, for as long as nothing waits for it.
+void LevelDBEnv::PauseAfterTable() {
+  constexpr Duration kStep = std::chrono::milliseconds(5);
+  constexpr Duration kLongestPause = std::chrono::milliseconds(200);
+  mu_.Lock();
+  Duration left = std::min(world_.clock.Now() - table_created_at_, kLongestPause);
+  // The threads of the other priorities must stay free for urgent jobs.
+  while (left >= kStep && queued_with_ == Priority::kLow && JobPriority() == Priority::kLow) {
+    mu_.Unlock();
+    world_.pool.Sleep(kStep);
+    left -= kStep;
+    mu_.Lock();
+  }
+  mu_.Unlock();
+}
+
 void LevelDBEnv::PrioritizeJob() {
-  using Priority = BackgroundPool::Priority;
-  Priority priority = Priority::kLow;
-  if (is_behind_ || compaction_needs_ > 0) priority = Priority::kNormal;
-  if (is_closing_ || durability_.flushing()) priority = Priority::kHigh;
+  const Priority priority = JobPriority();
   if (queued_job_ == nullptr || queued_job_->has_begun() || queued_with_ >= priority) return;
   queued_with_ = priority;
   world_.pool.RunWith(priority, [queued = queued_job_] { queued->Run(); });

@@ -6,13 +6,12 @@
 //     their names before anything relies on them (leveldb#195, #196: LevelDB syncs no directory);
 //   - a failed sync is reported once through on_fatal, and nothing is written any more;
 //   - after a failed write no table or MANIFEST is written any more, and the job's tables go at
-//   once;
+//     once;
 //   - a file is unlinked before one of its name is created, so that a table that a checkpoint
 //     shares (hard link) is never truncated;
 //   - the end of the MANIFEST that a power cut tore is hidden (leveldb_recovery.h);
 //   - a table that is missing, cut or replaced is damage, also when it is opened again after it
-//   gave
-//     up its descriptor;
+//     gave up its descriptor;
 //   - while a checkpoint is made, no table is removed.
 //
 // One per open database; thread-safe; outlives it.
@@ -190,6 +189,8 @@ class LevelDBEnv final : public leveldb::Env {
   class QueuedJob;
   void Enqueue(Task job, bool is_resumed) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void RunOrPutOff(Task job, bool is_resumed);
+  BackgroundPool::Priority JobPriority() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  void PauseAfterTable();
   // Gives the queued job the priority that it has by now.
   void PrioritizeJob() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   // Queues the job if it was put off, and prioritizes it.
@@ -227,6 +228,7 @@ class LevelDBEnv final : public leveldb::Env {
   // The job that runs or ran last, and those of its tables that the MANIFEST has yet to name.
   CompactionRoom::Job job_ ABSL_GUARDED_BY(mu_);
   std::vector<std::string> unnamed_tables_ ABSL_GUARDED_BY(mu_);
+  MonoTime table_created_at_ ABSL_GUARDED_BY(mu_);
   int removal_pauses_ ABSL_GUARDED_BY(mu_) = 0;
   std::vector<std::string> deferred_removals_ ABSL_GUARDED_BY(mu_);
 };

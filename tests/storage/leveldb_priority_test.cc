@@ -1,9 +1,10 @@
-// Flushes and writes do not wait for the compactions of other databases.
+// Flushes and writes do not wait for the compactions of other databases, or for their pauses.
 #include <atomic>
 #include <chrono>
 #include <functional>
 #include <future>
 #include <memory>
+#include <optional>
 #include <string>
 #include <thread>
 #include <utility>
@@ -12,6 +13,7 @@
 #include "base/posix/posix_background_pool.h"
 #include "base/posix/posix_clock.h"
 #include "storage/leveldb/leveldb_engine_source.h"
+#include "storage/leveldb/leveldb_env.h"
 #include "tests/storage/engine_world.h"
 #include "tests/storage/shorthand.h"
 #include <gtest/gtest.h>
@@ -104,6 +106,66 @@ TEST_F(LevelDBEngineInABusyPool, ADeferredFlushThatCannotBeginIsRepeatedByTheNex
   EXPECT_FALSE(engine_->WriteToMemory(Put("k", "3"), LogIndex(3)));
   EXPECT_EQ(engine_->Write(Put("k", "3"), LogIndex(3)), absl::OkStatus());
   EXPECT_TRUE(AwaitDurable(2));
+}
+
+// The fixture is the pool and the clock of an environment whose jobs each write one table.
+class CompactionPauseTest : public ::testing::Test, DeferredBackgroundPool, Clock {
+ protected:
+  void ScheduleTable(int milliseconds) {
+    table_time_ = std::chrono::milliseconds(milliseconds);
+    env_.Schedule([](void* test) { static_cast<CompactionPauseTest*>(test)->WriteTable(); }, this);
+  }
+  int64_t MillisecondsPaused() {
+    const MonoTime written = now_ + table_time_;
+    Settle();
+    return (now_ - written) / std::chrono::milliseconds(1);
+  }
+  void WriteTable() {
+    leveldb::WritableFile* file = nullptr;
+    ASSERT_TRUE(env_.NewWritableFile(JoinPath(world_->dir(), "000007.ldb"), &file).ok());
+    now_ += table_time_;
+    EXPECT_TRUE(std::unique_ptr<leveldb::WritableFile>(file)->Sync().ok());
+  }
+  void SetUp() override { ASSERT_TRUE(world_->disk().CreateDir(world_->dir()).ok()); }
+  MonoTime Now() const override { return now_; }
+  WallTime WallNow() const override { return {}; }
+  void Sleep(Duration duration) override {
+    now_ += duration;
+    during_pause_();
+  }
+
+  MonoTime now_;
+  Duration table_time_{};
+  std::function<void()> during_pause_ = [] {};
+  const std::unique_ptr<EngineWorld> world_ = EngineWorld::Make(EngineKind::kLevelDBOnPosix);
+  OpenFiles files_{world_->disk(), 4};
+  const std::function<void(const absl::Status&)> on_fatal_ = [](const absl::Status&) { FAIL(); };
+  CompactionRoom room_{0, *this};
+  LevelDBEnv env_{{world_->disk(), *this, *this, files_, on_fatal_, room_},
+                  world_->dir(),
+                  LevelDBEnv::Mode::kReadWrite,
+                  {},
+                  nullptr};
+};
+
+TEST_F(CompactionPauseTest, LastsAsLongAsTheTableTookUpToALimit) {
+  ScheduleTable(40);
+  EXPECT_EQ(MillisecondsPaused(), 40);
+  ScheduleTable(60'000);
+  EXPECT_EQ(MillisecondsPaused(), 200);
+}
+
+TEST_F(CompactionPauseTest, EndsWhenTheJobBecomesUrgent) {
+  during_pause_ = [this] { env_.Closing(); };
+  ScheduleTable(40);
+  EXPECT_EQ(MillisecondsPaused(), 5);
+}
+
+TEST_F(CompactionPauseTest, NeverOccupiesAThreadForUrgentJobs) {
+  std::optional<LevelDBEnv::CompactionNeed> need(env_);
+  ScheduleTable(40);
+  need.reset();
+  EXPECT_EQ(MillisecondsPaused(), 0);
 }
 
 }  // namespace

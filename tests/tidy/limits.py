@@ -63,6 +63,8 @@ FIXED = {
         kSlowSyncMin kTargetsForTakingTurns kTriesForView kWaitForMoreClocks
         log_segment_reader.kTries log_time_bound.kPeriod reserved_disk.kLittleBytes
         reserved_disk.kTries""",
+    "it only makes a thread sleep, and the simulator has none": """
+        leveldb_env.kLongestPause leveldb_env.kStep""",
     "a cost, a weight or a ratio": """
         kCallBytes kChecksPerLeftover kCostOfBadGuess kCreateBytes kCreditForGoodGuess kDoublings
         kFrame kGrowthMax kHookIntervalMax kInstructionsPerCommand kLargestSidePercent
