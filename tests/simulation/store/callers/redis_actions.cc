@@ -85,7 +85,9 @@ void RecordPipeline(Request& request, const std::vector<Words>& commands, const 
     chains[{SlotOfCommand(commands[is_ordered ? 0 : i]), ending}].push_back(i);
     best = std::min(best, ending);
     if (ending == Ending::kServed) request.UsesSeparately(commands[i]);
-    if (replies[i].starts_with("-QUOTA") && CommandOnlyRemoves(commands[i]))
+    // A connection beyond a user's limit is refused whatever it sends, even if it was open before.
+    if (replies[i].starts_with("-QUOTA") && !absl::StrContains(replies[i], " connections ") &&
+        CommandOnlyRemoves(commands[i]))
       request.context().run.record.Fail("unexplained error: a quota refuses " + commands[i][0]);
   }
   request.End(best, absl::StrJoin(replies, ""));
