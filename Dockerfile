@@ -17,7 +17,9 @@ RUN set -e; \
     cp bin/flotillad bin/flotilla /image/bin/
 
 FROM debian:bookworm-slim
+# The base image can lack security updates.
 RUN apt-get update \
+    && DEBIAN_FRONTEND=noninteractive apt-get upgrade -y \
     && DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends \
       libabsl20220623 \
       libargon2-1 \
