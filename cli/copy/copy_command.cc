@@ -33,7 +33,7 @@ constexpr Millis kPatience{60'000};
 constexpr int kRechecks = 3;
 
 bool NeedsOperator(const absl::Status& status) {
-  if (IsFromCluster(status) && ReportsDifferentCluster(std::string(status.message()))) return true;
+  if (IsFromCluster(status) && ReportsDifferentCluster(StdView(status.message()))) return true;
   return absl::IsFailedPrecondition(status) || absl::IsInvalidArgument(status) ||
          absl::IsPermissionDenied(status) || absl::IsUnauthenticated(status) ||
          absl::IsUnimplemented(status);
