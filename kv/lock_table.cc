@@ -1,6 +1,7 @@
 #include "kv/lock_table.h"
 
 #include <algorithm>
+#include <map>
 #include <utility>
 
 #include "kv/expiry.h"
@@ -93,14 +94,18 @@ LockHolder LockTable::FindIntent(absl::FunctionRef<bool(const KeyLock&)> matches
   return kNoLockHolder;
 }
 
-bool LockTable::HasRecordedIntent(const std::string& from, const std::string& to) const {
-  const auto is_in_range = [&](const KeyLock& lock) {
-    return lock.has_intent && state_.descriptor.slot_range.Contains(lock.slot) &&
-           IsInRange(lock.key, from, to);
-  };
-  return std::ranges::any_of(state_.txns.parts, [&](const auto& part) {
-    return part->is_recorded() && std::ranges::any_of(part->keys, is_in_range);
-  });
+bool LockTable::DelaysNewWatch(const std::string& from, const std::string& to) const {
+  std::map<sharding::Slot, LockHolder> writers;
+  for (const auto& part : state_.txns.parts) {
+    if (part->keyspace != 0) continue;
+    for (const KeyLock& lock : part->keys) {
+      if (!lock.has_intent || !state_.descriptor.slot_range.Contains(lock.slot)) continue;
+      if (!IsInRange(lock.key, from, to)) continue;
+      const LockHolder first = writers.try_emplace(lock.slot, part->number).first->second;
+      if (part->is_recorded() || first != part->number) return true;
+    }
+  }
+  return false;
 }
 
 LockHolder LockTable::FindOlderThan(const Hold& hold) const {

@@ -27,8 +27,10 @@ class LockTable {
   LockHolder Find(uint32_t keyspace, const KeyUse& use) const;
   // Returns a transaction with an unrecorded intent on a key of database 0 that `matches` accepts.
   LockHolder FindIntent(absl::FunctionRef<bool(const KeyLock&)> matches) const;
-  // Whether RecordIntents has passed an intent in [from, to) that is still open.
-  bool HasRecordedIntent(const std::string& from, const std::string& to) const;
+  // Whether a watch of [from, to) that began now could miss or reorder the changes of open
+  // transactions. It would miss those that RecordIntents has recorded. Two transactions that wrote
+  // to one slot before it was watched have not waited for each other, and may finish in any order.
+  bool DelaysNewWatch(const std::string& from, const std::string& to) const;
   // Returns a transaction that must finish before the hold's ranges can be read.
   LockHolder FindOlderThan(const Hold& hold) const;
 

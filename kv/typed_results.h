@@ -90,15 +90,14 @@ struct GetLeaseResult {
 struct KeepHistoryResult {
   uint64_t recorded_after = 0;  // every change after this revision is recorded
   std::optional<sharding::SlotRange> shard_slots;
-  // A stuck transaction may yet change the range, but its changes have earlier revisions.
-  bool has_undecided_changes = false;
+  bool delays_new_watch = false;  // see LockTable::DelaysNewWatch
 
   static KeepHistoryResult From(const CommandResult& result) {
     return {result.version, result.slot_range, result.conditions_held};
   }
   CommandResult ToResult() const {
     return {.version = recorded_after,
-            .conditions_held = has_undecided_changes,
+            .conditions_held = delays_new_watch,
             .slot_range = shard_slots};
   }
 };

@@ -483,7 +483,7 @@ CommandResult KvStateMachine::Run(const KeepHistory& keep, const Context& contex
   if (applied_.restore.running) return {.code = ResultCode::kShardChanging};
   ranges_.Keep(ScopeOf(0, applied_.revision, context.scope), {keep.from, keep.to});
   return KeepHistoryResult{applied_.revision, slot_range,
-                           locks_.HasRecordedIntent(keep.from, keep.to)}
+                           locks_.DelaysNewWatch(keep.from, keep.to)}
       .ToResult();
 }
 

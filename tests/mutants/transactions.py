@@ -132,6 +132,6 @@ MUTANTS: list[Mutant] = [
            (LATE_REMOVALS, Change("server/core/watch/range_watch.cc", "kept.pop_back();", "")),
            ("initial state", "versions", "impossible"), ("store",)),
     mutant("watch_begins_behind_a_stuck_commit", "A new watch misses a stuck transaction.",
-           "server/core/watch/range_watch_requests.cc", "kept.has_undecided_changes &&", "false &&",
+           "server/core/watch/range_watch_requests.cc", "kept.delays_new_watch &&", "false &&",
            ("lag", "gap", "liveness")),
 ]

@@ -143,6 +143,7 @@ class RangeWatch final : public Watch, private FeedReader {
 
   void SendRequests();
   void Renew(Part& part);
+  void RegisterLater(Part& part);
   void ReadShard(Part& part);
   // Wraps the handler of an answer for the part. It gets the part and the time of the request.
   template <typename Reply>

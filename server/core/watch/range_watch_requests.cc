@@ -21,6 +21,10 @@ FLOTILLA_LIMIT(Duration, kBlockedReadInterval, 250ms, 20ms);
 // A watch that starts waits this long for the open transactions in its range.
 FLOTILLA_LIMIT(Duration, kOpenTxnWait, 250ms, 1ms);
 
+Duration OpenTxnPollInterval(Duration waited) {
+  return std::max<Duration>(waited / 4, std::chrono::milliseconds(1));
+}
+
 }  // namespace
 
 void RangeWatch::SendRequests() {
@@ -107,12 +111,8 @@ void RangeWatch::OnRenewed(size_t index, node::WriteReply reply, MonoTime sent) 
   context_.renewals.Add(range_, part.position.slots, sent);
   if (part.stage != Stage::kRegistering) return;
   const auto kept = kv::KeepHistoryResult::From(reply.result);
-  // A watch that began now would never report them. A listing waits for their locks instead.
-  if (kept.has_undecided_changes && !is_listing()) {
-    node::Error stuck = node::LockIsStuck();
-    stuck.code = absl::StatusCode::kUnavailable;  // so that the caller tries again
-    return Fail(stuck);
-  }
+  // A listing waits for the locks of those transactions instead.
+  if (kept.delays_new_watch && !is_listing()) return RegisterLater(part);
   const uint64_t recorded_after = kept.recorded_after;
   if (is_listing()) part.listed_through = recorded_after;
   Page start{.events = {.through = recorded_after},
@@ -121,6 +121,18 @@ void RangeWatch::OnRenewed(size_t index, node::WriteReply reply, MonoTime sent) 
              // Only a listing waits for the transactions that are open now.
              .fresh_as_of = is_listing() ? sent : MonoTime::min()};
   Advance(part, start);
+}
+
+void RangeWatch::RegisterLater(Part& part) {
+  if (part.awaited_since == MonoTime()) part.awaited_since = Now();
+  const Duration waited = Now() - part.awaited_since;
+  if (waited < kOpenTxnWait) {
+    part.renew_at = Now() + OpenTxnPollInterval(waited);
+    return;
+  }
+  node::Error stuck = node::LockIsStuck();
+  stuck.code = absl::StatusCode::kUnavailable;  // so that the caller tries again
+  Fail(stuck);
 }
 
 void RangeWatch::ReadShard(Part& part) {
@@ -192,7 +204,7 @@ void RangeWatch::NoteCaughtUp(Part& part, const kv::ReadResult& result, MonoTime
   } else if (!has_caught_up() && waited < kOpenTxnWait) {
     // The feed would vouch for this moment much later, and Mirror::Sync is waiting.
     page.next_stage = Stage::kCatchingUp;
-    page.next_read_at = Now() + std::max<Duration>(waited / 4, std::chrono::milliseconds(1));
+    page.next_read_at = Now() + OpenTxnPollInterval(waited);
   } else if (!has_caught_up()) {
     owes_freshness_ = true;
   }

@@ -265,9 +265,25 @@ TEST_F(WatchedTxns, AWriteThatPassesAStuckTransactionIsReportedAfterIt) {
 TEST_F(WatchedTxns, AWatchBeginsOnlyAfterTheStuckTransactionsThatItWouldMiss) {
   Open(x_);
   const Decided txn = PassStuckTxn();
-  EXPECT_EQ(Open(x_).error.code, absl::StatusCode::kUnavailable);
+  const Consumer& early = Open(x_);
+  world_.RunFor(seconds(1));
+  EXPECT_FALSE(early.last.synced());
+  EXPECT_EQ(early.error.code, absl::StatusCode::kUnavailable);
   Complete(txn);
   EXPECT_TRUE(Open(x_).last.synced());
+}
+
+TEST_F(WatchedTxns, ANewWatchDoesNotReorderTransactionsThatPreparedBeforeIt) {
+  const Decided first = PrepareWith(Put{x_, "1"});
+  const Decided second = Prepare({.operations = {Put{"{" + a_ + "}2"}, Put{y_, "2"}}});
+  const Consumer& consumer = Open(x_);
+  EXPECT_FALSE(consumer.last.synced());
+  Complete(second);
+  world_.RunFor(milliseconds(30));
+  EXPECT_TRUE(consumer.last.synced());
+  Complete(first);
+  world_.RunFor(seconds(1));
+  EXPECT_THAT(consumer.keys, ElementsAre(x_));
 }
 
 TEST_F(WatchedTxns, AnExpiryDoesNotOvertakeATransactionOfItsSlot) {
