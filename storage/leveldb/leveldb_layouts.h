@@ -85,6 +85,11 @@ struct LevelDBCompactionLayout {  // the start of Compaction
   LevelDBEditLayout edit;
   std::vector<LevelDBTableLayout*> upper_inputs;
   std::vector<LevelDBTableLayout*> lower_inputs;
+  // The tables in the range of the inputs, one level below the output.
+  std::vector<LevelDBTableLayout*> grandparents;
+  size_t next_grandparent;
+  bool has_begun;
+  uint64_t overlapped_bytes;  // of the grandparents that the current output table has passed
 };
 
 inline uint64_t SequenceOf(const leveldb::Snapshot* snapshot) {
