@@ -283,8 +283,9 @@ absl::Status LevelDBEnv::Synced(const std::string& path, uint64_t bytes) {
     MutexLock lock(mu_);
     is_new = manifest_.number != name.number;
     manifest_ = {.number = name.number, .synced_bytes = bytes};
-    // The record ends the job, or names the table of a flush in the middle of a compaction.
-    if (!unnamed_tables_.empty()) unnamed_tables_.pop_back();
+    // The record ends the job, or a flush in the middle of a compaction. An empty flush has no
+    // table.
+    unnamed_tables_.resize(std::exchange(tables_before_flush_, 0));
   }
   if (is_new) FLOTILLA_RETURN_IF_ERROR(world_.disk.SyncDir(dir_));
   if (name.kind == Kind::kTable) PauseAfterTable();
@@ -503,6 +504,7 @@ void LevelDBEnv::RunOrPutOff(Task job, bool is_resumed) {
   // The memtable takes no more writes, so a later snapshot sees only its newest versions.
   const auto rows_to_flush = [this](Memtable* table) {
     MutexLock lock(mu_);
+    tables_before_flush_ = unnamed_tables_.size();
     return table->NewFlushIterator(snapshots_.empty() ? UINT64_MAX : snapshots_.front().sequence);
   };
   const Memtable::Scope flushing(rows_to_flush);

@@ -228,6 +228,8 @@ class LevelDBEnv final : public leveldb::Env {
   // The job that runs or ran last, and those of its tables that the MANIFEST has yet to name.
   CompactionRoom::Job job_ ABSL_GUARDED_BY(mu_);
   std::vector<std::string> unnamed_tables_ ABSL_GUARDED_BY(mu_);
+  // During a flush, so many of them belong to the compaction that it has interrupted.
+  size_t tables_before_flush_ ABSL_GUARDED_BY(mu_) = 0;
   MonoTime table_created_at_ ABSL_GUARDED_BY(mu_);
   int removal_pauses_ ABSL_GUARDED_BY(mu_) = 0;
   std::vector<std::string> deferred_removals_ ABSL_GUARDED_BY(mu_);

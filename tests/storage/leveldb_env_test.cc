@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "storage/leveldb/leveldb_database.h"
 #include "tests/simulation/machine/sim_clock.h"
 #include "tests/simulation/machine/sim_disk.h"
 #include "tests/simulation/machine/sim_world.h"
@@ -105,6 +106,31 @@ TEST_F(LevelDBEnvTest, TheRemovalOfALogIsReportedWithTheSyncedManifest) {
   ASSERT_EQ(reports_.size(), 1u);
   EXPECT_EQ(reports_[0].first.index, LogIndex(11));
   EXPECT_EQ(reports_[0].second, (ManifestPosition{.number = 4, .synced_bytes = 5}));
+}
+
+TEST_F(LevelDBEnvTest, AFailedCompactionFreesItsOutputAlsoAfterAnEmptyFlush) {
+  LevelDBOpener opener{world_, {}};
+  opener.options.compression = leveldb::kNoCompression;
+  const auto open = opener
+                        .Open("other", LevelDBEnv::Mode::kReadWrite, "", /*create=*/true,
+                              [](WrittenPoint, ManifestPosition) {})
+                        .value();
+  // Each flush writes 200 KB, so only the compaction gets this far.
+  bool has_flushed = false;
+  disk_.WatchWrites([&](const std::string&, uint64_t offset, std::string_view) {
+    if (offset > 300'000 && !has_flushed) has_flushed = open->db->Write({}, nullptr).ok();
+    if (offset > 600'000) disk_.SetCapacity(disk_.UsedBytes());
+  });
+  for (int table = 0; table < 6; ++table) {
+    for (int row = table; row < 600; row += 6) {
+      ASSERT_TRUE(open->db->Put({}, std::to_string(row), std::string(2000, 'v')).ok());
+    }
+    ASSERT_TRUE(open->db->Write({}, nullptr).ok());
+    pool_.Settle();
+  }
+  EXPECT_TRUE(has_flushed);
+  EXPECT_EQ(disk_.counts().no_space, 1u);
+  EXPECT_GT(disk_.FreeBytes("other").value(), 600'000u);
 }
 
 TEST_F(LevelDBEnvTest, ALogThatCannotBeRemovedIsProofAllTheSame) {
