@@ -257,7 +257,8 @@ void NodeImpl::Tick() {
     for (const ShardId shard : log_->GroupsPinningOldest()) replicas_->ShrinkLogOf(shard);
   }
   if (state_.disk_low) {
-    const uint64_t ticks = log_->Status().disk_full ? kTicksBetweenLogChecks : kTicksBetweenSavings;
+    const bool is_urgent = log_->Status().disk_full || context_->RoomForCopies() == 0;
+    const uint64_t ticks = is_urgent ? kTicksBetweenLogChecks : kTicksBetweenSavings;
     if (state_.ticks % ticks == 0) replicas_->SaveLogSpace();
   }
   if (state_.phase == NodePhase::kServing && state_.ticks % kTicksBetweenFoundings == 0) {

@@ -132,6 +132,8 @@ void ReplicaTable::OnFailed(ShardId shard, ReplicaId replica) {
                        .retry_at = {}};
   by_shard_.erase(shard);
   running_.erase(it);
+  // The engine spaces out the jobs that run out of space, and reads must not wait for that.
+  if (context_.LacksSpace()) reopen_backoffs_.erase(shard);
   Failed(shard, std::move(failed));
 }
 
@@ -248,14 +250,11 @@ void ReplicaTable::SaveLogSpace() {
   const uint64_t few_bytes =
       std::min(context_.options.log.segment_bytes, context_.options.disk_reserve_bytes / 8);
   if (log.closed_bytes <= (log.disk_full ? 0 : few_bytes)) return;
-  for (const auto& [shard, replica] : running_) ShrinkLogOf(shard);
-  for (const auto& [shard, lowest] : lowest_allowed_) {
-    if (!running_.contains(shard) && !failed_.contains(shard)) ShrinkLogOf(shard);
-  }
-  // A failed replica keeps all its entries, and moving them takes space before any is freed.
-  for (const auto& [shard, failed] : failed_) {
-    const std::optional<storage::RecalledGroup> kept = context_.log.Recall(shard);
-    if (kept.has_value() && context_.TakeRoomToRewrite(kept->entry_bytes)) ShrinkLogOf(shard);
+  // Moving the records of the other groups again would only use up the last space.
+  for (const ShardId shard : context_.log.GroupsPinningClosed()) {
+    // A failed replica keeps all its entries, and moving them takes space before any is freed.
+    const auto kept = failed_.contains(shard) ? context_.log.Recall(shard) : std::nullopt;
+    if (!kept.has_value() || context_.TakeRoomToRewrite(kept->entry_bytes)) ShrinkLogOf(shard);
   }
 }
 

@@ -203,6 +203,8 @@ class Log {
 
   // The groups with live records in a segment that is damaged or beyond the budget, worst first.
   virtual std::vector<ShardId> GroupsPinningOldest() const = 0;
+  // The same for a budget of zero: for all segments but the newest.
+  virtual std::vector<ShardId> GroupsPinningClosed() const = 0;
   // Writes the group's live records again as one atomic record, so that old segments can be freed.
   // It holds the entries in memory meanwhile, so use it for groups with few of them. `durable` also
   // runs if there was nothing to rewrite, or if the entries were too large or unreadable. In the

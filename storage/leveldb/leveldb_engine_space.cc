@@ -78,6 +78,9 @@ std::optional<std::string> LevelDBEngine::ReclaimSpace(const std::string& from) 
   }
   const uint64_t part_bytes = PartBytes();
   if (part_bytes < options_.table_bytes / 4) return from;
+  // A large flush takes the compaction's room, until the owner has released the log behind it.
+  const uint64_t free = opener_.world.disk.FreeBytes(dir_).value_or(0);
+  if ((*open)->env->BytesToFlush() > free / 4 && FlushNewDeletions(**open)) return from;
   // The latest deletions are still in the memtable.
   if (from.empty() || Durable().index < LogIndex(measured_index_.load())) {
     if (!FlushBeforeCompaction(**open)) return from;

@@ -261,10 +261,10 @@ void GroupCommitLog::FinishRead(Read& read) {
 
 // --- Rewriting. ----------------------------------------------------------------------------------
 
-std::vector<ShardId> GroupCommitLog::GroupsPinningOldest() const {
+std::vector<ShardId> GroupCommitLog::GroupsPinningBeyond(uint64_t budget_bytes) const {
   // Find the newest segment that must be released, to meet the budget or because it is damaged.
   // Recovery can handle damage only while there is little of it in one place.
-  uint64_t excess = segments_.bytes() - std::min(segments_.bytes(), options_.budget_bytes);
+  uint64_t excess = segments_.bytes() - std::min(segments_.bytes(), budget_bytes);
   Lsn pinned;
   for (const Segment& segment : segments_.segments()) {
     if (&segment == &segments_.newest()) break;

@@ -31,7 +31,10 @@ class GroupCommitLog : public Log {
   absl::StatusOr<std::vector<raft::Entry>> LoadEntries(ShardId group, LogIndex first,
                                                        LogIndex last) override;
   std::optional<RecalledGroup> Recall(ShardId group) const override;
-  std::vector<ShardId> GroupsPinningOldest() const override;
+  std::vector<ShardId> GroupsPinningOldest() const override {
+    return GroupsPinningBeyond(options_.budget_bytes);
+  }
+  std::vector<ShardId> GroupsPinningClosed() const override { return GroupsPinningBeyond(0); }
   void Rewrite(ShardId group, Task durable) override;
   void BeginIndexRecords() override { writes_index_records_ = true; }
   void Close(Task done) override { writer_.Close(std::move(done)); }
@@ -68,6 +71,7 @@ class GroupCommitLog : public Log {
                                              uint64_t max_bytes);
   void StartRead(ShardId id, std::vector<EntryRun> runs, ReadDone done);
   void FinishRead(Read& read);
+  std::vector<ShardId> GroupsPinningBeyond(uint64_t budget_bytes) const;
   void StartReadyRewrites();
   void FinishRewrite(Rewrites::Ready rewrite, absl::StatusOr<std::vector<raft::Entry>> read);
   void OnRewriteFailed(ShardId id, const absl::Status& why);

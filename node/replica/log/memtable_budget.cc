@@ -52,8 +52,11 @@ uint64_t UsableMemtableBudget(const NodeOptions& options, uint64_t free_disk_byt
   // some wait longer than others, so that is up to three times what they hold.
   const uint64_t by_log = options.log.budget_bytes / 3;
   const uint64_t by_disk = BudgetByDisk(options, free_disk_bytes);
-  return std::min(options.memtable_budget_bytes,
-                  std::max(kBaseMemtableBytes, std::min(by_log, by_disk)));
+  // If another program takes the last free space, all memtables must fit into the reserve.
+  const uint64_t by_reserve =
+      std::clamp(options.disk_reserve_bytes / 4, kBaseMemtableBytes / 4, kBaseMemtableBytes);
+  return std::min({options.memtable_budget_bytes, std::max(by_log, kBaseMemtableBytes),
+                   std::max(by_disk, by_reserve)});
 }
 
 std::optional<uint64_t> RoomOnTightDisk(const NodeOptions& options, uint64_t free_disk_bytes) {

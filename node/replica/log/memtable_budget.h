@@ -22,7 +22,7 @@
 
 namespace flotilla::node {
 
-// So much of the budget is used however small the shards, the log and the free space are.
+// So much of the budget is used however small the shards and the log are.
 FLOTILLA_LIMIT(uint64_t, kBaseMemtableBytes, 16 << 20, 4 << 10);
 
 struct Unflushed {

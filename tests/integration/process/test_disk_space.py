@@ -1,5 +1,6 @@
 """Every replica gives back the space of what is gone, while its shard keeps serving."""
 
+import contextlib
 import os
 import pathlib
 from collections.abc import Callable
@@ -12,6 +13,7 @@ from chaos.clusters.node import Node
 from chaos.clusters.processes import wait_until
 from resp import add_redis_ports
 from shell import Shell
+from small_disks import as_root, fill, small_disk
 
 MB = 1_000_000
 VALUE_BYTES = 50_000
@@ -86,3 +88,27 @@ def test_a_split_frees_the_fields_of_the_other_half(
     for node in cluster.nodes:
         wait_until(lambda: table_bytes(node, "1") < 3 * MB, "an eighth is left", SECONDS)
     assert all(client.hlen(f"hash/{i}") == 50 for i in range(160))
+
+
+@as_root
+def test_scattered_deletes_work_on_disks_that_another_program_keeps_full(
+        make_cluster: Callable[..., GrpcCluster], tmp_path: pathlib.Path) -> None:
+    """The shard is larger than the reserve, and each batch of deletes touches all its tables."""
+    cluster = make_cluster(3, ["--shards=1", "--min-free-space=40MiB", "--log.flush-after=4MiB",
+                               *NO_BALANCER])
+    add_redis_ports(cluster)
+    batches = [[os.urandom(1_000) for _ in range(200)] for _ in range(250)]
+    with contextlib.ExitStack() as stack:
+        disks = [stack.enter_context(small_disk(node.data.parent, 300)) for node in cluster.nodes]
+        for number, node in enumerate(cluster.nodes):
+            node.log = tmp_path / f"{number}.log"
+        stack.callback(cluster.stop)
+        client = connect(cluster.start())
+        for keys in batches:
+            client.mset(dict.fromkeys(keys, "v"))
+        for keys in batches:
+            for disk in disks:
+                fill(disk)
+            assert client.delete(*keys) == len(keys)
+        for node in cluster.nodes:
+            wait_until(lambda: table_bytes(node) < 10 * MB, "the space is back", SECONDS)

@@ -1,7 +1,6 @@
 """What can be wrong when a node starts, stops, or runs out of something."""
 
 import contextlib
-import os
 import shutil
 import signal
 import socket
@@ -15,10 +14,9 @@ from chaos.clusters.addresses import free_ports
 from chaos.clusters.grpc_cluster import SMALL_LOG, retry
 from chaos.clusters.processes import wait_until
 from chaos.clusters.python_api import api, error_of
+from small_disks import as_root, fill, small_disk
 
 USAGE, DATA_FOLDER, ADDRESS, LIMITS, STOP_OVERDUE = 2, 3, 4, 5, 6
-
-as_root = pytest.mark.skipif(os.geteuid() != 0, reason="mounting a small disk needs root")
 
 
 def run(program, *flags, **options):
@@ -260,17 +258,6 @@ def test_a_second_signal_ends_a_stop_that_hangs(make_cluster):
     assert leader.process.wait(timeout=10) in (0, STOP_OVERDUE)
 
 
-@contextlib.contextmanager
-def small_disk(folder, megabytes, options=""):
-    folder.mkdir(exist_ok=True)
-    subprocess.run(["mount", "-t", "tmpfs", "-o", f"size={megabytes}m{options}", "tmpfs", folder],
-                   check=True)
-    try:
-        yield folder
-    finally:
-        subprocess.run(["umount", "-l", folder], check=True)
-
-
 @as_root
 def test_a_read_only_folder_is_refused(program, tmp_path):
     with small_disk(tmp_path / "disk", 10, ",ro") as disk:
@@ -297,10 +284,7 @@ def test_a_full_disk_refuses_writes_serves_reads_and_recovers(make_cluster, tmp_
         node.log = tmp_path / "node.log"
         cluster.start()
         node.kv.Put(api.kv.PutRequest(key=b"kept", value=b"safe"), timeout=5)
-        ballast = disk / "ballast"
-        with ballast.open("wb") as file, contextlib.suppress(OSError):
-            while True:
-                file.write(b"\0" * (1 << 20))
+        ballast = fill(disk)
         wait_until(lambda: node.has_logged("disk_low"), "it notices")
         acknowledged, error = write_until_refused(node)
         assert error.code() == grpc.StatusCode.RESOURCE_EXHAUSTED, error

@@ -107,6 +107,8 @@ TEST(MemtableBudget, ShrinksWithTheLogAndTheFreeSpace) {
   EXPECT_EQ(UsableMemtableBudget(options, 10'000 * kMiB), kLargeBudget);
   EXPECT_EQ(UsableMemtableBudget(options, options.disk_reserve_bytes + 400 * kMiB), 100 * kMiB);
   EXPECT_EQ(UsableMemtableBudget(options, 0), kBaseMemtableBytes);
+  options.disk_reserve_bytes = 32 * kMiB;
+  EXPECT_EQ(UsableMemtableBudget(options, 0), 8 * kMiB);
   options.log.budget_bytes = 300 * kMiB;
   EXPECT_EQ(UsableMemtableBudget(options, 10'000 * kMiB), 100 * kMiB);
   options.memtable_budget_bytes = kMiB;
