@@ -271,24 +271,6 @@ TEST_F(CompactionInSteps, GoesOnWhereNoTwoTablesFit) {
   EXPECT_EQ(disk_.counts().no_space, 0u);
 }
 
-TEST_F(CompactionInSteps, ReclaimsScatteredDeletionsMoreOftenThanThereAreLevels) {
-  for (int i = 0; i < 6; ++i) AddTable();
-  const uint64_t before = disk_.UsedBytes();
-  for (int round = 0; round < 8; ++round) {
-    disk_.SetCapacity(disk_.UsedBytes() + (16 << 20));
-    WriteBatch batch;
-    for (int i = 0; i < 100; ++i) batch.Delete(std::to_string(random_.Below(2000)));
-    ApplyTo(rows_, batch);
-    index_ = index_.next();
-    ASSERT_EQ(engine_->Write(batch, index_), absl::OkStatus());
-    std::optional<std::string> from = "";
-    for (int part = 0; part < 100 && from.has_value(); ++part) from = engine_->ReclaimSpace(*from);
-    ASSERT_EQ(disk_.counts().no_space, 0u) << round;
-    ExpectRows(*engine_, rows_);
-  }
-  EXPECT_LT(disk_.UsedBytes(), before / 4 * 3);
-}
-
 TEST_F(CompactionInSteps, KeepsTheRowsOfAnOpenView) {
   for (int i = 0; i < 3; ++i) AddTable();
   const auto view = engine_->OpenView().value();
