@@ -492,6 +492,7 @@ void LevelDBEnv::RunOrPutOff(Task job, bool is_resumed) {
     // LevelDB schedules no job after one that failed.
     if (job_.written_bytes > 0) world_.compaction_room.Fitted(dir_, job_);
     unnamed_tables_.clear();
+    tables_before_flush_ = 0;
     const bool flushes = durability_.flushing();
     job_ = {.kind = flushes ? CompactionRoom::Kind::kFlush : CompactionRoom::Kind::kCompaction,
             .is_awaited = flushes || is_resumed || is_closing_ || compaction_needs_ > 0,
