@@ -108,31 +108,6 @@ TEST_F(LevelDBEnvTest, TheRemovalOfALogIsReportedWithTheSyncedManifest) {
   EXPECT_EQ(reports_[0].second, (ManifestPosition{.number = 4, .synced_bytes = 5}));
 }
 
-TEST_F(LevelDBEnvTest, AFailedCompactionFreesItsOutputAlsoAfterAnEmptyFlush) {
-  LevelDBOpener opener{world_, {}};
-  opener.options.compression = leveldb::kNoCompression;
-  const auto open = opener
-                        .Open("other", LevelDBEnv::Mode::kReadWrite, "", /*create=*/true,
-                              [](WrittenPoint, ManifestPosition) {})
-                        .value();
-  // Each flush writes 200 KB, so only the compaction gets this far.
-  bool has_flushed = false;
-  disk_.WatchWrites([&](const std::string&, uint64_t offset, std::string_view) {
-    if (offset > 300'000 && !has_flushed) has_flushed = open->db->Write({}, nullptr).ok();
-    if (offset > 600'000) disk_.SetCapacity(disk_.UsedBytes());
-  });
-  for (int table = 0; table < 6; ++table) {
-    for (int row = table; row < 600; row += 6) {
-      ASSERT_TRUE(open->db->Put({}, std::to_string(row), std::string(2000, 'v')).ok());
-    }
-    ASSERT_TRUE(open->db->Write({}, nullptr).ok());
-    pool_.Settle();
-  }
-  EXPECT_TRUE(has_flushed);
-  EXPECT_EQ(disk_.counts().no_space, 1u);
-  EXPECT_GT(disk_.FreeBytes("other").value(), 600'000u);
-}
-
 TEST_F(LevelDBEnvTest, ALogThatCannotBeRemovedIsProofAllTheSame) {
   Create(env_, "db/000003.log");
   env_.Opened(LogIndex(10));
@@ -242,16 +217,34 @@ TEST_F(LevelDBEnvTest, AFailedRecordOfTheManifestIsNeverWrittenLater) {
 }
 
 TEST_F(LevelDBEnvTest, AFailedJobFreesItsTablesExceptThatOfAFlushInItsMiddle) {
-  WriteSynced(env_, kTable, "compacted");
-  WriteSynced(env_, "db/000006.ldb", "flushed");
-  WriteSynced(env_, "db/MANIFEST-000004", "names the flushed one");
-  disk_.SetCapacity(disk_.UsedBytes() + 2);
-  const auto last = Create(env_, "db/000007.ldb");
-  ASSERT_TRUE(last->Append("compacted").ok());
-  ASSERT_FALSE(last->Sync().ok());
-  EXPECT_EQ(Contents(kTable), "");
-  EXPECT_EQ(Contents("db/000006.ldb"), "flushed");
-  EXPECT_EQ(Contents("db/000007.ldb"), "");
+  LevelDBOpener opener{world_, {}};
+  opener.options.compression = leveldb::kNoCompression;
+  const auto open = opener
+                        .Open("other", LevelDBEnv::Mode::kReadWrite, "", /*create=*/true,
+                              [](WrittenPoint, ManifestPosition) {})
+                        .value();
+  leveldb::DB& db = *open->db;
+  // Each flush writes 200 KB, so only the compaction gets this far. The second flush is empty.
+  int flushes = 0;
+  disk_.WatchWrites([&](const std::string&, uint64_t offset, std::string_view) {
+    if (offset > 300'000 && flushes == 0)
+      flushes += db.Put({}, "k", "flushed").ok() && db.Write({}, nullptr).ok();
+    if (offset > 450'000 && flushes == 1) flushes += db.Write({}, nullptr).ok();
+    if (offset > 600'000) disk_.SetCapacity(disk_.UsedBytes());
+  });
+  for (int table = 0; table < 6; ++table) {
+    for (int row = table; row < 600; row += 6) {
+      ASSERT_TRUE(db.Put({}, std::to_string(row), std::string(2000, 'v')).ok());
+    }
+    ASSERT_TRUE(db.Write({}, nullptr).ok());
+    pool_.Settle();
+  }
+  EXPECT_EQ(flushes, 2);
+  EXPECT_EQ(disk_.counts().no_space, 1u);
+  EXPECT_GT(disk_.FreeBytes("other").value(), 600'000u);
+  std::string value;
+  EXPECT_TRUE(db.Get({}, "k", &value).ok());
+  EXPECT_EQ(value, "flushed");
 }
 
 // A checkpoint shares tables by hard links.
