@@ -96,9 +96,8 @@ struct KeepHistoryResult {
     return {result.version, result.slot_range, result.conditions_held};
   }
   CommandResult ToResult() const {
-    return {.version = recorded_after,
-            .conditions_held = delays_new_watch,
-            .slot_range = shard_slots};
+    return {
+        .version = recorded_after, .conditions_held = delays_new_watch, .slot_range = shard_slots};
   }
 };
 

@@ -482,8 +482,7 @@ CommandResult KvStateMachine::Run(const KeepHistory& keep, const Context& contex
   if (!slot_range.Contains(keep.slot)) return {.code = ResultCode::kWrongShard};
   if (applied_.restore.running) return {.code = ResultCode::kShardChanging};
   ranges_.Keep(ScopeOf(0, applied_.revision, context.scope), {keep.from, keep.to});
-  return KeepHistoryResult{applied_.revision, slot_range,
-                           locks_.DelaysNewWatch(keep.from, keep.to)}
+  return KeepHistoryResult{applied_.revision, slot_range, locks_.DelaysNewWatch(keep.from, keep.to)}
       .ToResult();
 }
 
