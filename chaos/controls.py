@@ -29,11 +29,13 @@ class Control:
     flags: tuple[str, ...]
     faults: tuple[str, ...]
     workloads: tuple[str, ...]
+    flags_after_restart: tuple[str, ...] = ()
 
 
 CONTROLS = (
-    Control("no fsync", ("--test.lose-unsynced", "--test.break=no-fsync"), ("kill: all",),
-            ("register", "set", "counter")),
+    # Nodes that have never synced would come back as a new cluster, which the client refuses.
+    Control("no fsync", ("--test.lose-unsynced",), ("kill: all",), ("register", "set", "counter"),
+            flags_after_restart=("--test.break=no-fsync",)),
     Control("stale reads", ("--test.break=stale-reads",), ("partition: leader", "pause"),
             ("register", "monotonic")),
     Control("stale reads by Redis clients", ("--test.break=stale-reads",),
@@ -53,6 +55,7 @@ def is_caught(options: Options, control: Control) -> bool:
         folder.mkdir(parents=True)
         mine = dataclasses.replace(
             options, seed=options.seed + number, flags=(*control.flags, CONSENT),
+            flags_after_restart=control.flags_after_restart,
             faults=tuple(KINDS[name] for name in control.faults),
             workloads=tuple(WORKLOADS[name] for name in control.workloads))
         summary = run.write_down(folder, run.in_folder(mine, folder, lambda schedule: schedule.run(

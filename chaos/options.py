@@ -39,6 +39,7 @@ class Options:
     faults: tuple[FaultKind, ...] = tuple(KINDS.values())
     workloads: tuple[type[Workload], ...] = tuple(WORKLOADS.values())
     flags: tuple[str, ...] = ()  # of each node
+    flags_after_restart: tuple[str, ...] = ()
     folder: pathlib.Path = ROOT / "build" / "chaos"
 
     def node_flags(self) -> tuple[str, ...]:

@@ -81,7 +81,11 @@ class Run:
             "nodes": cluster.names(cluster.machines)})
         scene = Scene(cluster, options.seed)
         schedule = Schedule(scene, recorder, options.faults, say)
+        logs = self.folder / "logs"
+        logs.mkdir()
         with contextlib.ExitStack() as stack:
+            # A run that ends without a verdict needs them most.
+            stack.callback(cluster.collect_logs, logs)
             each_caller = self._callers(cluster, stack)
             service = stack.enter_context(Service(
                 cluster.beside("reshard_load"), cluster.endpoints(), self.folder / "steady.log",
@@ -103,9 +107,6 @@ class Run:
             callers.ask_last()
             steady = service.finish()
         recorder.close()
-        logs = self.folder / "logs"
-        logs.mkdir()
-        cluster.collect_logs(logs)
         return judge.run_summary(self.folder, options, schedule, service, steady, end, unanswered,
                                  left)
 
@@ -185,6 +186,7 @@ def cluster_of(options: Options) -> Iterator[Cluster]:
         return
     with tempfile.TemporaryDirectory(prefix="flotilla-chaos.", dir=temporary_parent()) as data:
         with NamespaceCluster(pathlib.Path(data), options.nodes, options.node_flags()) as cluster:
+            cluster.add_flags(options.flags_after_restart)
             yield cluster
 
 

@@ -58,6 +58,10 @@ class LocalCluster:
     def start(self, node_id, outlive=False):
         self.launch(node_id, self._flags, outlive)
 
+    def add_flags(self, flags: list[str]) -> None:
+        """They apply from each node's next start on."""
+        self._flags = [*self._flags, *flags]
+
     def launch(self, node_id: int, flags: list[str], outlive: bool = False) -> None:
         node = self.nodes[node_id]
         node.folder.mkdir(parents=True, exist_ok=True)  # a wrapper may keep files there

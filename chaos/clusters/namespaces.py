@@ -88,6 +88,10 @@ class NamespaceCluster(Cluster):
     def start(self, number: int) -> None:
         self._nodes.start(number)
 
+    def add_flags(self, flags: Iterable[str]) -> None:
+        """They apply from each node's next start on."""
+        self._nodes.add_flags(list(flags))
+
     def kill(self, number: int) -> None:
         self._nodes.kill(number)
 
