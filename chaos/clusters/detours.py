@@ -11,6 +11,7 @@ from __future__ import annotations
 import os
 import pathlib
 import subprocess
+import tempfile
 
 from chaos.clusters import processes
 from chaos.clusters.network_cluster import BRIDGE, port_of
@@ -34,9 +35,10 @@ class Detours:
     """By the numbers of nodes; each has one line."""
 
     def __init__(self, folder: pathlib.Path) -> None:
-        """`folder`: for sockets and logs."""
+        """`folder`: for logs."""
         self._folder = folder
         self._programs: dict[int, list[subprocess.Popen[bytes]]] = {}
+        self._sockets: dict[int, tempfile.TemporaryDirectory[str]] = {}
 
     @property
     def pids(self) -> list[int]:
@@ -48,9 +50,11 @@ class Detours:
         _ip(f"link add {own} type bridge forward_delay 0", f"link set {own} up",
             f"tuntap add {near} mode tap", f"link set {near} master {own} up",
             f"tuntap add {far} mode tap", f"link set {far} master {BRIDGE} up")
-        switch = self._folder / f"detour{number}"
+        # The path of a Unix socket has at most 107 bytes, and the folder's may be longer.
+        self._sockets[number] = tempfile.TemporaryDirectory(prefix="flotilla-detour.")
+        switch = f"{self._sockets[number].name}/switch"
         self._programs[number] = []
-        self._start(number, near, "vde_switch", "--hub", "--tap", near, "--sock", str(switch))
+        self._start(number, near, "vde_switch", "--hub", "--tap", near, "--sock", switch)
         self._start(number, far, "wirefilter", "-v", f"{switch}:tap://{far}",
                     "-d", f"{ms}+{jitter_ms}")
         _ip(f"link set {port_of(number)} master {own}")
@@ -60,6 +64,7 @@ class Detours:
         _ip(f"link set {port_of(number)} master {BRIDGE}")
         for program in reversed(self._programs.pop(number)):
             processes.stop(program)
+        self._sockets.pop(number).cleanup()
         # With the taps the bridges forget who was behind them.
         _ip(*(f"link delete {device}" for device in _devices(number)))
 

@@ -34,6 +34,7 @@ def check_delay(cluster: NamespaceCluster) -> None:
 
 
 def break_lines_and_names(folder: pathlib.Path) -> None:
+    folder.mkdir()
     network_cluster.enter_new_network()
     cluster = NamespaceCluster(folder, 2)
     for node in cluster.machines:
@@ -50,7 +51,7 @@ def test_what_is_broken_shows_until_it_is_mended(tmp_path: pathlib.Path) -> None
     if child == 0:
         code = 1
         try:
-            break_lines_and_names(tmp_path)
+            break_lines_and_names(tmp_path / ("longer-than-the-path-of-a-socket" * 4))
             code = 0
         except Exception:
             traceback.print_exc()
