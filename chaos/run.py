@@ -55,6 +55,7 @@ RECONNECT_SECONDS_MAX = 30.0
 # Of all writes, those whose only aim is to show when a part of the ring does not answer.
 STEADY_SHARE = 0.5
 NO_TARGET = 3
+FINDINGS_PRINTED = 5
 # The workloads that need more than a PlainClient.
 _GRPC_CLIENTS: dict[type[Workload], type[PlainClient]] = {
     ExactlyOnce: SessionClient, Watch: WatchClient, WatchWithinSlots: WatchClient,
@@ -213,6 +214,8 @@ def main() -> int:
     summary = write_down(folder, in_folder(options, folder, lambda schedule: schedule.run(
         time.monotonic() + options.seconds)))
     report.write_index(options.folder)
+    for finding in summary["findings"][:FINDINGS_PRINTED]:
+        say("SUMMARY: {workload} is {verdict}: {reason:.300}".format_map(finding))
     line = judge.last_line(summary) | {"history": str(folder / "history.jsonl"),
                                        "report": str(folder / "report.html")}
     print(json.dumps(line, separators=(",", ":")))

@@ -134,6 +134,8 @@ class Process:
             return found
         else:
             why = f"ended with exit code {code}" + (" and no report" if found is None else "")
-        # A sanitizer ends the process before it names a test.
-        verdicts = re.findall(r"^SUMMARY: .*", output, re.MULTILINE)
+        # No test is named, so the summary needs the reason: what a sanitizer or a chaos run has
+        # found, or else the command's last line.
+        verdicts = (re.findall(r"^SUMMARY: .*", output, re.MULTILINE)
+                    or [f"{job.name}: {line:.300}" for line in output.strip().splitlines()[-1:]])
         return (found or Counts()) + Counts(failed=1, failures=(f"{job.name} {why}", *verdicts))

@@ -47,6 +47,14 @@ def test_a_job_counts_as_what_it_did(tmp_path: pathlib.Path, job: Job,
     assert (counts.passed, counts.failed, counts.skipped) == expected
 
 
+@pytest.mark.parametrize("script, reason", [
+    ("echo SUMMARY: a lost write; echo figures", "SUMMARY: a lost write"),
+    ("echo progress; echo no leader", "job: no leader")])
+def test_a_failure_names_its_reason(tmp_path: pathlib.Path, script: str, reason: str) -> None:
+    job = shell(f"{script}; false")
+    assert run(tmp_path, job)[job].counts.failures == ("job ended with exit code 1", reason)
+
+
 def test_a_job_runs_only_after_what_it_needs_has_passed(tmp_path: pathlib.Path) -> None:
     good = shell(f"touch {tmp_path}/built", Result.BUILD, lane=Lane.BACKGROUND)
     bad = shell("false", Result.BUILD, lane=Lane.BACKGROUND)
