@@ -6,6 +6,7 @@ import dataclasses
 import random
 import threading
 import time
+from collections import Counter
 from collections.abc import Callable, Iterable
 
 from chaos.calls import Call, Reply
@@ -38,6 +39,7 @@ class Callers:
         # Of each; they all draw their pauses around it.
         self._pause = len(self._callers) / per_second
         self._answered: set[Caller] = set()
+        self._successes: Counter[Workload] = Counter()
         self._news = threading.Condition()
         self._over = threading.Event()
         self._threads = [threading.Thread(target=self._work, args=(caller,), daemon=True)
@@ -56,6 +58,15 @@ class Callers:
         self._ask_all(lambda workload: workload.first())
         for thread in self._threads:
             thread.start()
+
+    def await_traffic(self, successes: int, seconds_min: float, seconds_max: float) -> None:
+        """Waits until each workload has had so many more successes."""
+        with self._news:
+            self._successes.clear()
+        time.sleep(seconds_min)
+        with self._news:
+            self._news.wait_for(lambda: all(self._successes[caller.workload] >= successes
+                                            for caller in self._callers), seconds_max - seconds_min)
 
     def left_unanswered(self, seconds: float) -> int:
         """Waits until each caller has had one more success; returns how many still lack it."""
@@ -121,6 +132,7 @@ class Callers:
             if reply.type == "ok":
                 with self._news:
                     self._answered.add(caller)
+                    self._successes[caller.workload] += 1
                     self._news.notify()
             if reply.type == "info":
                 # Nobody knows when it happens: it runs beside what this caller does next.

@@ -49,8 +49,11 @@ from chaos.workloads.transactions import OF_TRANSACTIONS
 from chaos.workloads.watch import Watch, WatchWithinSlots
 from chaos.workloads.workload import Workload
 
-WARM_UP_SECONDS = 5.0
-COOL_DOWN_SECONDS = 5.0
+# Before and after the faults, each workload runs until it has enough successes for a verdict. Only
+# some of them are the commits that the judge also demands.
+CALM_SUCCESSES = 2 * judge.SUCCESSES_MIN
+CALM_SECONDS_MIN = 5.0
+CALM_SECONDS_MAX = 20.0
 RECONNECT_SECONDS_MAX = 30.0
 # Of all writes, those whose only aim is to show when a part of the ring does not answer.
 STEADY_SHARE = 0.5
@@ -94,9 +97,9 @@ class Run:
             callers = stack.enter_context(Callers(each_caller, recorder,
                                                   (1 - STEADY_SHARE) * options.rate))
             callers.begin()
-            time.sleep(WARM_UP_SECONDS)
+            callers.await_traffic(CALM_SUCCESSES, CALM_SECONDS_MIN, CALM_SECONDS_MAX)
             faults(schedule)
-            time.sleep(COOL_DOWN_SECONDS)
+            callers.await_traffic(CALM_SUCCESSES, CALM_SECONDS_MIN, CALM_SECONDS_MAX)
             unanswered = callers.left_unanswered(RECONNECT_SECONDS_MAX)
             callers.end()
             end = recorder.now()

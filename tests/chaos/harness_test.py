@@ -1,5 +1,6 @@
 """The harness itself: a fault that does nothing, or a caller that forgets, must not pass unseen."""
 
+import itertools
 import json
 import pathlib
 from unittest import mock
@@ -80,6 +81,18 @@ def test_a_caller_that_stays_disconnected_voids_the_run(recorder: history.Record
         assert callers.left_unanswered(30) == 0
     found = demands.findings([], {"lost": 0, "repeated": 0}, 1, unanswered=1)
     assert ("callers", "void") in [(finding.checker, finding.verdict) for finding in found]
+
+
+def test_the_wait_for_traffic_ends_with_the_slowest_workload(recorder: history.Recorder) -> None:
+    fast = mock.Mock(**{"perform.return_value": Reply("ok")})
+    slow = mock.Mock(**{"perform.side_effect": itertools.cycle(
+        [Reply("fail", error="CONFLICT")] * 9 + [Reply("ok")])})
+    with Callers([Caller(Book(1), fast), Caller(Book(2), slow)], recorder, 5000) as callers:
+        callers.begin()
+        for _ in range(2):
+            before = slow.perform.call_count
+            callers.await_traffic(20, seconds_min=0, seconds_max=30)
+            assert slow.perform.call_count - before >= 190
 
 
 def test_events_are_in_order_and_say_all_that_the_format_asks_for(
