@@ -57,12 +57,6 @@ struct CompactionDeleter {
 };
 using OwnedCompaction = std::unique_ptr<LevelDBCompactionLayout, CompactionDeleter>;
 
-uint64_t BytesOfTables(const std::vector<LevelDBTableLayout*>& tables) {
-  uint64_t bytes = 0;
-  for (const LevelDBTableLayout* table : tables) bytes += table->bytes;
-  return bytes;
-}
-
 uint64_t InputBytes(const LevelDBCompactionLayout& compaction) {
   return BytesOfTables(compaction.upper_inputs) + BytesOfTables(compaction.lower_inputs);
 }

@@ -92,6 +92,12 @@ struct LevelDBCompactionLayout {  // the start of Compaction
   uint64_t overlapped_bytes;  // of the grandparents that the current output table has passed
 };
 
+inline uint64_t BytesOfTables(const std::vector<LevelDBTableLayout*>& tables) {
+  uint64_t bytes = 0;
+  for (const LevelDBTableLayout* table : tables) bytes += table->bytes;
+  return bytes;
+}
+
 inline uint64_t SequenceOf(const leveldb::Snapshot* snapshot) {
   return reinterpret_cast<const LevelDBSnapshotLayout*>(snapshot)->sequence;
 }

@@ -50,10 +50,8 @@ leveldb::Status ApplyEditAndPlan(LevelDBVersionsLayout* versions, void* edit, vo
   LevelDBVersionLayout& version = *versions->current;
   FLOTILLA_CHECK(version.owner == versions);
   CompactionPlan::Tables tables{.level0_files = static_cast<int>(version.tables[0].size())};
-  for (int level = 0; level < kLevelCount; ++level) {
-    for (const LevelDBTableLayout* table : version.tables[level])
-      tables.bytes[level] += table->bytes;
-  }
+  for (int level = 0; level < kLevelCount; ++level)
+    tables.bytes[level] = BytesOfTables(version.tables[level]);
   leveldb::Options& options = *versions->options;
   const CompactionPlan plan = env->UpdatePlan(tables, options.write_buffer_size);
   const CompactionPlan::Choice next = plan.Next();
