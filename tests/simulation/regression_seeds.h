@@ -92,6 +92,7 @@ inline constexpr RegressionSeed kStoreRegressions[] = {
     {27, "with users: a reap in the entry of a split deleted a locked key of the child"},
     {53070741, "followers waited for a larger batch while they refused further entries"},
     {53110511, "two transactions from before a watch finished out of order in one slot"},
+    {53154139, "the checker expected a reap while the leader waited 385 ms for its disk"},
     {125592351, "the checker mistook a user's connection limit for the storage quota"},
     {125592711, "the checker expected a delete to work on a connection beyond the limit"},
     {193, "with users: a script that caught a size error and failed later lost its writes"},

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <chrono>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <utility>
@@ -32,6 +33,7 @@ using std::chrono::milliseconds;
 
 // This covers the pause between two reaps, and the delays of a commit.
 constexpr Duration kLatenessMax = milliseconds(300);
+constexpr Duration kBetweenLatenessChecks = milliseconds(100);
 // Shards count as stable when no leader has changed and no node has restarted for this long.
 constexpr Duration kStableAfter = milliseconds(500);
 
@@ -67,6 +69,7 @@ class StoreWorld {
   void Check();
   // Repeats itself until the run ends.
   void CheckLateness();
+  void AllowForLeadersDisks();
   // The lives of the nodes and the terms of the leaders; empty while any of them is missing.
   std::vector<uint64_t> Regime() const;
   void Require(const std::string& broken) {
@@ -94,6 +97,8 @@ class StoreWorld {
   size_t end_of_calls_ = 0;  // in the timeline
   std::vector<uint64_t> regime_;
   Duration regime_since_{};
+  // The durable index of each leader that had committed more than that at the last check.
+  std::map<ShardId, LogIndex> waiting_for_disk_;
   // The shards' clocks have counted all time since then.
   std::optional<Duration> counts_since_;
 };
@@ -263,12 +268,28 @@ void StoreWorld::CheckLateness() {
                                                                                             : 0);
   watchers_.SetStableSince(regime.empty() ? Duration::max() : regime_since_ + relay_search);
   if (now - regime_since_ >= kStableAfter) {
+    AllowForLeadersDisks();
     if (!counts_since_.has_value()) counts_since_ = now;
     // A stall that began among the faults may last into the healed cluster.
     if (run_.options.machine.disk.stall == 0)
       Require(keys_.Overdue(now - kLatenessMax, *counts_since_));
   }
-  run_.After(milliseconds(100), [this] { CheckLateness(); });
+  run_.After(kBetweenLatenessChecks, [this] { CheckLateness(); });
+}
+
+// A leader applies a reap, and proposes the next one, only after its own disk has the entry.
+void StoreWorld::AllowForLeadersDisks() {
+  const std::map<ShardId, LogIndex> before = std::exchange(waiting_for_disk_, {});
+  for (NodeIndex node = 0; node < run_.host->size(); ++node) {
+    for (const node::ReplicaStatus& replica : run_.host->node(node)->Status().replicas) {
+      const raft::RaftStatus& raft = replica.raft;
+      if (replica.shard == kv::kMetadataShard || raft.role != raft::Role::kLeader) continue;
+      if (raft.durable >= raft.commit) continue;
+      waiting_for_disk_[replica.shard] = raft.durable;
+      if (before.contains(replica.shard) && before.at(replica.shard) == raft.durable)
+        keys_.AllowReplicationDelay(replica.slot_range, kBetweenLatenessChecks);
+    }
+  }
 }
 
 std::vector<uint64_t> StoreWorld::Regime() const {

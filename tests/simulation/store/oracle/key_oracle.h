@@ -31,7 +31,7 @@ class KeyOracle {
   ChangeHistory& history() { return history_; }
   // Names a key or lease that should have expired by `time`, if all time counts from `since` on.
   std::string Overdue(Duration time, Duration since) const;
-  // A change of leader makes keys late by the replication delay of the last entry.
+  // A change of leader, or a leader's slow disk, makes keys late by the delay of an entry.
   void AllowReplicationDelay(sharding::SlotRange slots, Duration delay) {
     replication_delays_.emplace_back(slots, delay);
   }
