@@ -290,20 +290,23 @@ def test_a_replica_that_failed_to_open_does_not_keep_the_log_on_a_full_disk(
 
 
 @as_root
+@pytest.mark.parametrize("min_free_mib, free_mib", [(16, 0), (64, 74)])
 def test_a_split_is_refused_if_one_node_lacks_room(
         program: pathlib.Path, make_cluster: Callable[..., GrpcCluster],
-        tmp_path: pathlib.Path) -> None:
-    cluster = make_cluster(3, [*ONE_SHARD, "--min-free-space=16MiB", "--log.budget=16MiB",
-                               "--log.flush-after=4MiB"])
+        tmp_path: pathlib.Path, min_free_mib: int, free_mib: int) -> None:
+    """The copy fits into 74 MiB, but would leave less than --min-free-space."""
+    cluster = make_cluster(3, [*ONE_SHARD, f"--min-free-space={min_free_mib}MiB",
+                               "--log.budget=16MiB", "--log.flush-after=4MiB"])
     node, _, small = cluster.nodes
     small.log = tmp_path / "small.log"
-    with small_disk(small.folder, 200) as disk:
+    with small_disk(small.folder, 200 + free_mib) as disk:
         cluster.start()
         for i in range(120):
             retry(lambda i=i: put(node, i))
         # The restart leaves the metadata leader no report from before the disk was full.
         cluster.stop()
         take_all_space(disk / "ballast")
+        os.truncate(disk / "ballast", (disk / "ballast").stat().st_size - (free_mib << 20))
         cluster.start().wait_until_operable()
         said = Shell(program, node, tmp_path).run("! flotilla shard split 1").stderr
         assert "node 3 needs" in said and "more free disk space" in said
