@@ -307,7 +307,11 @@ def test_a_split_is_refused_if_one_node_lacks_room(
         cluster.stop()
         take_all_space(disk / "ballast")
         os.truncate(disk / "ballast", (disk / "ballast").stat().st_size - (free_mib << 20))
-        cluster.start().wait_until_operable()
+        for each in cluster.nodes:
+            each.start()
+        # A node with a full disk does not count as ready.
+        wait_until(lambda: small.log.read_text().count('"event":"ready"') == 2, "node 3 serves")
+        cluster.wait_until_operable()
         said = Shell(program, node, tmp_path).run("! flotilla shard split 1").stderr
         assert "node 3 needs" in said and "more free disk space" in said
         cluster.stop()
