@@ -290,16 +290,16 @@ def test_a_replica_that_failed_to_open_does_not_keep_the_log_on_a_full_disk(
 
 
 @as_root
-@pytest.mark.parametrize("min_free_mib, free_mib", [(16, 0), (64, 74)])
+@pytest.mark.parametrize("min_free_mib, free_mib", [(16, 0), (256, 136)])
 def test_a_split_is_refused_if_one_node_lacks_room(
         program: pathlib.Path, make_cluster: Callable[..., GrpcCluster],
         tmp_path: pathlib.Path, min_free_mib: int, free_mib: int) -> None:
-    """The copy fits into 74 MiB, but would leave less than --min-free-space."""
+    """The copy fits into 136 MiB, but would leave less than --min-free-space."""
     cluster = make_cluster(3, [*ONE_SHARD, f"--min-free-space={min_free_mib}MiB",
                                "--log.budget=16MiB", "--log.flush-after=4MiB"])
     node, _, small = cluster.nodes
     small.log = tmp_path / "small.log"
-    with small_disk(small.folder, 200 + free_mib) as disk:
+    with small_disk(small.folder, 200 + 2 * free_mib) as disk:
         cluster.start()
         for i in range(120):
             retry(lambda i=i: put(node, i))
