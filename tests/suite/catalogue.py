@@ -27,6 +27,8 @@ TIMED = ("test_any_node.py", "test_failover.py")
 LABELS = ("unit", "grpc", "simulation")
 # The simulator's seeds are fixed, so that a result is about the tree and not about luck.
 SEEDS = {"release": 1000, "asan": 100, "asan-ci": 40, "tsan": 20}
+# These sanitizers slow the larger binaries down too much for one job.
+SHARDS = {"asan": 4, "tsan": 8}
 ASAN_OPTIONS = "detect_stack_use_after_return=1:strict_string_checks=1"
 # Recording a whole stack for each allocation costs a tenth of the time, so simulations and CI do
 # without. Run a failed test alone to get its report with whole stacks.
@@ -63,8 +65,7 @@ def gtests(preset: str, binaries: Mapping[pathlib.Path, str], built: Job, seeds:
     scale = max(1, int(seeds or 0) / SEEDS[preset])
     suffix = "" if preset == "release" else f" ({preset})"
     for binary, label in binaries.items():
-        # ThreadSanitizer slows the larger binaries down too much for one job.
-        lane, shards, options = Lane.FOREGROUND, 8 if preset == "tsan" else 1, environment
+        lane, shards, options = Lane.FOREGROUND, SHARDS.get(preset, 1), environment
         if label == "simulation":
             lane, shards, options = Lane.BACKGROUND, 4 * CORES, environment | SHORT_STACKS
         for shard in range(shards):
