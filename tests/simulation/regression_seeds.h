@@ -16,6 +16,7 @@ struct RegressionSeed {
 };
 
 inline constexpr RegressionSeed kClusterRegressions[] = {
+    {53160960, "the checker placed a read too early for a delete of unknown outcome"},
     {1331, "two nodes that were cut off sent clients to each other for ever"},
     {31, "a replica that began again took entries on the move for lost"},
     {210, "a clean-up in the entry of a split deleted what the child was to be made of"},

@@ -207,6 +207,18 @@ TEST(UnknownCalls, ThatAreOverHappenNoLater) {
   EXPECT_EQ(JudgeHistory({put, Unknown(perhaps), there, gone}), Verdict::kValid);
 }
 
+// `gone` also fits before the put, where it would leave no time for the delete.
+TEST(UnknownCalls, ThatAreOverMayPrecedeAReadThatFitsEarlier) {
+  const HistoryCall put = Call({PutOf("k", "x")}, 0, 55);
+  HistoryCall perhaps = Call({Delete("k")}, 20, 30);
+  perhaps.fate = OpFate::kOver;
+  const HistoryCall gone = Call({Read("k", std::nullopt)}, 40, 50);
+  const HistoryCall still_gone = Call({Read("k", std::nullopt)}, 60, 70);
+  EXPECT_EQ(JudgeHistory({put, perhaps, gone, still_gone}), Verdict::kValid);
+  const HistoryCall there = Call({Read("k", "x")}, 35, 55);
+  EXPECT_EQ(JudgeHistory({put, perhaps, gone, there, still_gone}), Verdict::kInvalid);
+}
+
 Verdict Counted(std::vector<HistoryCall> calls, uint64_t count, int from, int to) {
   History history;
   for (HistoryCall& call : calls) history.Add(std::move(call));

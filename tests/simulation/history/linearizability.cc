@@ -218,8 +218,13 @@ class Search {
         continue;
       }
       NoteStuck();
-      const std::optional<Undone> undone = UndoWrite();
+      const std::optional<Undone> undone = UndoChoice();
       if (!undone.has_value()) return Invalid();
+      if (traits_[events_.CallOf(undone->event)].role == CallRole::kSees) {
+        trying = CallRole::kOrdered;
+        event = events_.first();
+        continue;
+      }
       if (undone->doubts_held && TryInDoubt(undone->event)) {
         begin_anew();
         continue;
@@ -260,7 +265,8 @@ class Search {
     return trying == CallRole::kOptional ? events_.previous(event) : events_.next(event);
   }
 
-  // Whoever changes nothing and fits is placed at once: later is never better.
+  // Whoever changes nothing and fits is placed at once. Later is better only if it rules out an
+  // optional call, and UndoChoice returns to those places.
   void PlaceWhatFits() {
     for (size_t event = events_.first(); events_.IsInvocation(event);) {
       const size_t call = events_.CallOf(event);
@@ -380,8 +386,18 @@ class Search {
     return model_.After(*alone, *progress_.idle) == after;
   }
 
-  // Takes back all down to the last write, which is returned: none is left when there is none.
-  std::optional<Undone> UndoWrite() {
+  // Whether an optional call is still possible, but was over before this call began.
+  bool RulesOutOptionalCall(size_t call) const {
+    for (size_t event = events_.first(); events_.IsInvocation(event); event = events_.next(event)) {
+      const CallTraits& other = traits_[events_.CallOf(event)];
+      if (other.role != CallRole::kOptional) continue;
+      if (progress_.latest <= other.over && other.over < traits_[call].from) return true;
+    }
+    return false;
+  }
+
+  // Takes back all down to the last call that had an alternative, and returns that call.
+  std::optional<Undone> UndoChoice() {
     while (!path_.empty()) {
       Placed last = std::move(path_.back());
       path_.pop_back();
@@ -393,7 +409,10 @@ class Search {
       values_.OnUndone(call);
       if (traits_[call].role != CallRole::kOptional) ++must_place_;
       progress_ = last.before;
-      if (!last.rows_before.has_value()) continue;
+      if (!last.rows_before.has_value()) {
+        if (RulesOutOptionalCall(call)) return Undone{.event = last.event};
+        continue;
+      }
       state_ = *std::move(last.rows_before);
       return Undone{.event = last.event, .doubts_held = last.doubts_held};
     }
