@@ -265,8 +265,8 @@ class Search {
     return trying == CallRole::kOptional ? events_.previous(event) : events_.next(event);
   }
 
-  // Whoever changes nothing and fits is placed at once. Later is better only if it rules out an
-  // optional call, and UndoChoice returns to those places.
+  // Places every call that changes nothing and fits the state. If that rules out an optional call,
+  // the search tries a later position when it backtracks.
   void PlaceWhatFits() {
     for (size_t event = events_.first(); events_.IsInvocation(event);) {
       const size_t call = events_.CallOf(event);
@@ -396,7 +396,7 @@ class Search {
     return false;
   }
 
-  // Takes back all down to the last call that had an alternative, and returns that call.
+  // Backtracks to the last call that had an alternative, and returns that call.
   std::optional<Undone> UndoChoice() {
     while (!path_.empty()) {
       Placed last = std::move(path_.back());
