@@ -69,9 +69,10 @@ class StoreWorld {
   void Check();
   // Repeats itself until the run ends.
   void CheckLateness();
-  void AllowForLeadersDisks();
+  void AllowForDiskWaits(const std::vector<node::ReplicaStatus>& leaders);
+  std::vector<node::ReplicaStatus> Leaders() const;
   // The lives of the nodes and the terms of the leaders; empty while any of them is missing.
-  std::vector<uint64_t> Regime() const;
+  std::vector<uint64_t> Regime(const std::vector<node::ReplicaStatus>& leaders) const;
   void Require(const std::string& broken) {
     if (!broken.empty()) run_.record.Fail(broken);
   }
@@ -261,14 +262,15 @@ void StoreWorld::Check() {
 
 void StoreWorld::CheckLateness() {
   const Duration now = run_.world.now();
-  const std::vector<uint64_t> regime = Regime();
+  const std::vector<node::ReplicaStatus> leaders = Leaders();
+  const std::vector<uint64_t> regime = Regime(leaders);
   if (std::exchange(regime_, regime) != regime || regime.empty()) regime_since_ = now;
   // Behind a broken link, a restarted node misses requests until it has found a relay.
   const milliseconds relay_search(run_.record.marks().contains("cluster.link_stays_broken") ? 1'000
                                                                                             : 0);
   watchers_.SetStableSince(regime.empty() ? Duration::max() : regime_since_ + relay_search);
   if (now - regime_since_ >= kStableAfter) {
-    AllowForLeadersDisks();
+    AllowForDiskWaits(leaders);
     if (!counts_since_.has_value()) counts_since_ = now;
     // A stall that began among the faults may last into the healed cluster.
     if (run_.options.machine.disk.stall == 0)
@@ -278,34 +280,40 @@ void StoreWorld::CheckLateness() {
 }
 
 // A leader applies a reap, and proposes the next one, only after its own disk has the entry.
-void StoreWorld::AllowForLeadersDisks() {
+void StoreWorld::AllowForDiskWaits(const std::vector<node::ReplicaStatus>& leaders) {
   const std::map<ShardId, LogIndex> before = std::exchange(waiting_for_disk_, {});
-  for (NodeIndex node = 0; node < run_.host->size(); ++node) {
-    for (const node::ReplicaStatus& replica : run_.host->node(node)->Status().replicas) {
-      const raft::RaftStatus& raft = replica.raft;
-      if (replica.shard == kv::kMetadataShard || raft.role != raft::Role::kLeader) continue;
-      if (raft.durable >= raft.commit) continue;
-      waiting_for_disk_[replica.shard] = raft.durable;
-      if (before.contains(replica.shard) && before.at(replica.shard) == raft.durable)
-        keys_.AllowReplicationDelay(replica.slot_range, kBetweenLatenessChecks);
-    }
+  for (const node::ReplicaStatus& leader : leaders) {
+    const raft::RaftStatus& raft = leader.raft;
+    if (leader.shard == kv::kMetadataShard || raft.durable >= raft.commit) continue;
+    waiting_for_disk_[leader.shard] = raft.durable;
+    if (before.contains(leader.shard) && before.at(leader.shard) == raft.durable)
+      keys_.AllowDiskWait(leader.slot_range, kBetweenLatenessChecks);
   }
 }
 
-std::vector<uint64_t> StoreWorld::Regime() const {
-  if (log_.AwaitsFirstTick()) return {};
+std::vector<node::ReplicaStatus> StoreWorld::Leaders() const {
+  std::vector<node::ReplicaStatus> leaders;
+  for (NodeIndex node = 0; node < run_.host->size(); ++node) {
+    if (run_.host->node(node) == nullptr) continue;
+    for (const node::ReplicaStatus& replica : run_.host->node(node)->Status().replicas) {
+      if (replica.raft.role == raft::Role::kLeader) leaders.push_back(replica);
+    }
+  }
+  return leaders;
+}
+
+std::vector<uint64_t> StoreWorld::Regime(const std::vector<node::ReplicaStatus>& leaders) const {
+  if (log_.AwaitsFirstTick() || leaders.size() != log_.shard_count()) return {};
   std::vector<uint64_t> regime;
-  size_t leaders = 0;
   for (NodeIndex node = 0; node < run_.host->size(); ++node) {
     if (run_.host->node(node) == nullptr || run_.host->IsStopping(node)) return {};
     regime.push_back(run_.host->machine(node).life());
-    for (const node::ReplicaStatus& replica : run_.host->node(node)->Status().replicas) {
-      if (replica.raft.role != raft::Role::kLeader) continue;
-      regime.push_back(replica.raft.term.value());
-      ++leaders;
-    }
   }
-  return leaders == log_.shard_count() ? regime : std::vector<uint64_t>();
+  for (const node::ReplicaStatus& leader : leaders) {
+    regime.push_back(leader.shard.value());
+    regime.push_back(leader.raft.term.value());
+  }
+  return regime;
 }
 
 // Situations that are rare enough to be lost by a change to the world.

@@ -379,8 +379,15 @@ std::string KeyOracle::Overdue(Duration time, Duration since) const {
     for (const auto& [slots, delay] : replication_delays_) {
       if (slots.Contains(sharding::SlotOf(key))) passed -= delay;
     }
-    const int64_t passed_ms = passed / std::chrono::milliseconds(1);
-    if (passed_ms >= 0 && state->HasExpired(commit.TimeOf(key)->clock_ms + passed_ms))
+    const int64_t written_ms = commit.TimeOf(key)->clock_ms;
+    const auto passed_ms = [&passed] { return passed / std::chrono::milliseconds(1); };
+    if (passed_ms() < 0 || !state->HasExpired(written_ms + passed_ms())) continue;
+    const std::chrono::milliseconds ttl(std::max<int64_t>(state->deadline_ms - written_ms, 0));
+    const Duration due = time - (passed - ttl);
+    for (const DiskWait& wait : disk_waits_) {
+      if (wait.ended > due && wait.slots.Contains(sharding::SlotOf(key))) passed -= wait.length;
+    }
+    if (passed_ms() >= 0 && state->HasExpired(written_ms + passed_ms()))
       return "expires late: " + DescribeKey(key, state);
   }
   return "";

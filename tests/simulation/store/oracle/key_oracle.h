@@ -31,9 +31,13 @@ class KeyOracle {
   ChangeHistory& history() { return history_; }
   // Names a key or lease that should have expired by `time`, if all time counts from `since` on.
   std::string Overdue(Duration time, Duration since) const;
-  // A change of leader, or a leader's slow disk, makes keys late by the delay of an entry.
+  // A change of leader makes keys late by the replication delay of the last entry.
   void AllowReplicationDelay(sharding::SlotRange slots, Duration delay) {
     replication_delays_.emplace_back(slots, delay);
+  }
+  // A leader has just waited for its disk. That delays only the keys that are already due.
+  void AllowDiskWait(sharding::SlotRange slots, Duration length) {
+    disk_waits_.push_back({slots, length, run_.world.now()});
   }
 
   std::function<void(const std::string& lease)> on_lease_expired = [](const std::string&) {};
@@ -47,6 +51,11 @@ class KeyOracle {
     size_t shares = 1;
     std::optional<size_t> commit;
     Events recorded;
+  };
+  struct DiskWait {
+    sharding::SlotRange slots;
+    Duration length;
+    Duration ended;
   };
 
   // Returns the transaction that the step decides, records or finishes, or null.
@@ -69,6 +78,7 @@ class KeyOracle {
   uint64_t commands_ = 0;
   Duration last_locked_{};
   std::vector<std::pair<sharding::SlotRange, Duration>> replication_delays_;
+  std::vector<DiskWait> disk_waits_;
 };
 
 }  // namespace flotilla::simulation::store
