@@ -45,6 +45,8 @@ History::Calls RandomHistory::Make() {
     if (one.lost) {
       call = asked;
       call.fate = !one.happens && random_.Chance(1, 2) ? OpFate::kFail : OpFate::kInfo;
+      if (call.fate == OpFate::kInfo && at <= call.completed && random_.Chance(1, 2))
+        call.fate = OpFate::kOver;
     } else if (call.kind == CallKind::kReadMany && random_.Below(100) < options_.stale_percent) {
       auto then = past_.begin();
       std::advance(then, static_cast<ptrdiff_t>(random_.Below(past_.size())));
