@@ -87,8 +87,7 @@ MetadataReport ClusterMetadata::MakeReport() const {
   if (context_.node.cluster_version >= kv::kVersionWithDiskReports) {
     report.disk = context_.node.disk_health.status().condition;
     // A copy that is under way may take more, but none is planned that would leave the disk full.
-    const uint64_t free = context_.node.free_disk_bytes;
-    report.room_bytes = free - std::min(free, context_.options.disk_reserve_bytes);
+    report.room_bytes = context_.options.BytesUntilFull(context_.node.free_disk_bytes);
   } else {
     // Every release keeps leaders and new replicas away from a full disk.
     report.disk_low |= context_.node.disk_health.is_hung();
