@@ -94,8 +94,6 @@ class LevelDBEngine : public Engine {
   // Null rows begin a new memtable. Errors: as Write.
   absl::Status WriteNow(LevelDBDatabase& open, leveldb::WriteBatch* rows) const;
   absl::StatusOr<ManifestContents> ReadTables(const LevelDBDatabase& open) const;
-  // The size of the next range to compact.
-  uint64_t PartBytes() const;
   // Returns false if the disk has no room for that.
   bool FlushBeforeCompaction(LevelDBDatabase& open) ABSL_EXCLUSIVE_LOCKS_REQUIRED(reclaim_mu_);
   // Like CompactPart, but also rewrites those of the range's `tables` that it would leave alone.

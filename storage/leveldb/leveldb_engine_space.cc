@@ -18,6 +18,13 @@ FLOTILLA_LIMIT(uint64_t, kGarbageSamples, 128, 24);
 // So many are enough to see that there is little, which is the rule.
 FLOTILLA_LIMIT(uint64_t, kFewGarbageSamples, 24, 8);
 
+// The size of the next range to compact. It is written again before it is removed, so the less
+// space there is, the smaller it must be.
+uint64_t PartBytes(uint64_t free_bytes) {
+  FLOTILLA_LIMIT(uint64_t, kPartBytes, 16 << 20, 512);
+  return std::min(kPartBytes, free_bytes / 4);
+}
+
 }  // namespace
 
 absl::StatusOr<ManifestContents> LevelDBEngine::ReadTables(const LevelDBDatabase& open) const {
@@ -26,12 +33,6 @@ absl::StatusOr<ManifestContents> LevelDBEngine::ReadTables(const LevelDBDatabase
       const std::string manifest,
       ReadWholeFile(opener_.world.disk, JoinPath(dir_, LevelDBManifestName(position.number))));
   return ReadManifest(manifest, position.synced_bytes);
-}
-
-// The part is written anew before it goes; the less space there is, the smaller it must be.
-uint64_t LevelDBEngine::PartBytes() const {
-  FLOTILLA_LIMIT(uint64_t, kPartBytes, 16 << 20, 512);
-  return std::min(kPartBytes, opener_.world.disk.FreeBytes(dir_).value_or(0) / 4);
 }
 
 absl::StatusOr<SpaceUse> LevelDBEngine::MeasureSpace() const {
@@ -59,7 +60,8 @@ absl::StatusOr<SpaceUse> LevelDBEngine::MeasurePart(const std::string& from) con
   FLOTILLA_ASSIGN_OR_RETURN(const std::shared_ptr<LevelDBDatabase> open, database());
   const LevelDBEnv::RemovalPause pause(*open->env);
   FLOTILLA_ASSIGN_OR_RETURN(const ManifestContents contents, ReadTables(*open));
-  SpaceUse use{.next = contents.EndOfPart(from, PartBytes())};
+  const uint64_t free = opener_.world.disk.FreeBytes(dir_).value_or(0);
+  SpaceUse use{.next = contents.EndOfPart(from, PartBytes(free))};
   const std::vector<uint64_t> tables = contents.TablesOfPart(from, use.next);
   for (const uint64_t table : tables) use.bytes += contents.tables.at(table).bytes;
   GarbageSampler sampler(*open, opener_.world.files, dir_, contents);
@@ -76,10 +78,10 @@ std::optional<std::string> LevelDBEngine::ReclaimSpace(const std::string& from) 
     if (FlushNewDeletions(**open)) opener_.world.compaction_room.AllowEarlyTry(dir_);
     return from;
   }
-  const uint64_t part_bytes = PartBytes();
+  const uint64_t free = opener_.world.disk.FreeBytes(dir_).value_or(0);
+  const uint64_t part_bytes = PartBytes(free);
   if (part_bytes < options_.table_bytes / 4) return from;
   // A large flush takes the compaction's room, until the owner has released the log behind it.
-  const uint64_t free = opener_.world.disk.FreeBytes(dir_).value_or(0);
   if ((*open)->env->BytesToFlush() > free / 4 && FlushNewDeletions(**open)) return from;
   // The latest deletions are still in the memtable.
   if (from.empty() || Durable().index < LogIndex(measured_index_.load())) {
