@@ -2,6 +2,7 @@
 #include "storage/leveldb/leveldb_env.h"
 
 #include <memory>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -219,29 +220,34 @@ TEST_F(LevelDBEnvTest, AFailedRecordOfTheManifestIsNeverWrittenLater) {
 TEST_F(LevelDBEnvTest, AFailedJobFreesItsTablesExceptThatOfAFlushInItsMiddle) {
   LevelDBOpener opener{world_, {}};
   opener.options.compression = leveldb::kNoCompression;
+  opener.options.max_file_size = 1 << 20;
   const auto open = opener
                         .Open("other", LevelDBEnv::Mode::kReadWrite, "", /*create=*/true,
                               [](WrittenPoint, ManifestPosition) {})
                         .value();
   leveldb::DB& db = *open->db;
-  // Each flush writes 200 KB, so only the compaction gets this far. The second flush is empty.
+  // Each flush writes 500 KB, so only the compaction gets this far. Two flushes interrupt its
+  // second table, and the second of them is empty.
   int flushes = 0;
-  disk_.WatchWrites([&](const std::string&, uint64_t offset, std::string_view) {
-    if (offset > 300'000 && flushes == 0)
-      flushes += db.Put({}, "k", "flushed").ok() && db.Write({}, nullptr).ok();
-    if (offset > 450'000 && flushes == 1) flushes += db.Write({}, nullptr).ok();
-    if (offset > 600'000) disk_.SetCapacity(disk_.UsedBytes());
+  std::set<std::string> outputs;
+  disk_.WatchWrites([&](const std::string& path, uint64_t offset, std::string_view) {
+    if (offset < 600'000) return;
+    outputs.insert(path);
+    if (outputs.size() < 2) return;
+    if (flushes == 0) flushes += db.Put({}, "k", "flushed").ok() && db.Write({}, nullptr).ok();
+    if (offset > 750'000 && flushes == 1) flushes += db.Write({}, nullptr).ok();
+    if (offset > 900'000) disk_.SetCapacity(disk_.UsedBytes());
   });
   for (int table = 0; table < 6; ++table) {
     for (int row = table; row < 600; row += 6) {
-      ASSERT_TRUE(db.Put({}, std::to_string(row), std::string(2000, 'v')).ok());
+      ASSERT_TRUE(db.Put({}, std::to_string(row), std::string(5000, 'v')).ok());
     }
     ASSERT_TRUE(db.Write({}, nullptr).ok());
     pool_.Settle();
   }
   EXPECT_EQ(flushes, 2);
   EXPECT_EQ(disk_.counts().no_space, 1u);
-  EXPECT_GT(disk_.FreeBytes("other").value(), 600'000u);
+  EXPECT_GT(disk_.FreeBytes("other").value(), 1'900'000u);
   std::string value;
   EXPECT_TRUE(db.Get({}, "k", &value).ok());
   EXPECT_EQ(value, "flushed");
