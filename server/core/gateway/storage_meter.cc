@@ -85,13 +85,22 @@ void StorageMeter::BeginNextRange() {
        WalkPosition(1));
 }
 
-// An unreadable shard counts with its last figure.
+// An unreadable shard counts with its last figure. If that is older than a split, the shard has a
+// share of it in proportion to its slots.
 void StorageMeter::Publish() {
   BytesByShard& known = paces_.at(due_.back()).bytes;
-  std::erase_if(known, [this](const auto& one) { return FindUnreadable(one.first) == nullptr; });
+  for (const auto& [slots, bytes] : std::exchange(known, {})) {
+    const sharding::SlotRange measured{slots.first, slots.second};
+    for (const sharding::SlotRange& shard : unreadable_) {
+      const sharding::SlotRange both{std::max(measured.first, shard.first),
+                                     std::min(measured.last, shard.last)};
+      if (both.first > both.last) continue;
+      known[{both.first, both.last}] = bytes * both.size() / measured.size();
+    }
+  }
   known.merge(bytes_);
   uint64_t total = 0;
-  for (const auto& [slot, bytes] : known) total += bytes;
+  for (const auto& [slots, bytes] : known) total += bytes;
   guard_.QuotaOf(due_.back()).SetStoredBytes(total);
 }
 
@@ -118,7 +127,7 @@ void StorageMeter::Read(kv::ScanPage page) {
 }
 
 void StorageMeter::OnPage(kv::ReadResult page) {
-  if (page.count > 0) bytes_[page.slot_range->first] += page.count;
+  if (page.count > 0) bytes_[{page.slot_range->first, page.slot_range->last}] += page.count;
   Continue();
 }
 

@@ -25,7 +25,8 @@ class StorageMeter final : private KeyWalk {
   void Start() { BeginRound(); }
 
  private:
-  using BytesByShard = std::map<sharding::Slot, uint64_t>;  // by first slot, without empty shards
+  // By first and last slot, without empty shards.
+  using BytesByShard = std::map<std::pair<sharding::Slot, sharding::Slot>, uint64_t>;
 
   // The times are in seconds.
   struct Pace {

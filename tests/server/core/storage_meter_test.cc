@@ -120,6 +120,30 @@ TEST_F(StorageMeterTest, AnUnreadableShardKeepsItsFigureWhileTheOthersAreMeasure
   EXPECT_THAT(refusal(), testing::HasSubstr("stores 20 bytes"));
 }
 
+TEST_F(StorageMeterTest, AnUnreadablePartOfASplitKeepsItsShareOfTheFigure) {
+  const sharding::SlotRange lower{.last = sharding::Slot{sharding::kSlotCount / 4 - 1}};
+  const sharding::SlotRange upper{.first = sharding::Slot{sharding::kSlotCount / 4}};
+  std::optional<sharding::SlotRange> unreadable;
+  node_.on_read = [&](const node::ReadRequest& request, node::ReadDone done) {
+    const bool is_upper = std::get<kv::ScanPage>(request.read.operation).slots == upper;
+    const sharding::SlotRange part = is_upper ? upper : lower;
+    node::ReadReply reply{.result = {.slot_range = unreadable ? part : sharding::SlotRange()}};
+    reply.result.count = reply.result.slot_range->size();
+    if (unreadable == part) reply = {.error = node::NoLeader()};
+    executor_.Post([reply, then = std::move(done)]() mutable { then(reply); });
+  };
+  node_.shards = {{{.slot_range = lower}, {}}, {{.slot_range = upper}, {}}};
+  AddUser("ada", 1);
+  for (const sharding::SlotRange& part : {lower, upper}) {
+    unreadable.reset();
+    world_.RunFor(std::chrono::seconds(5));
+    unreadable = part;
+    world_.RunFor(std::chrono::seconds(5));
+    EXPECT_THAT(guard_.QuotaOf("ada").RefuseGrowth().value_or(node::Error()).message,
+                testing::HasSubstr("stores 16384 bytes"));
+  }
+}
+
 TEST_F(StorageMeterTest, UsersMayBeRemovedDuringARound) {
   AddUser("ada", 100);
   AddUser("bob", 100);
