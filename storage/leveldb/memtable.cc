@@ -84,7 +84,14 @@ class Memtable::Iterator final : public leveldb::Iterator {
   }
 
  private:
-  const Version* FirstOf(const Row& row) const { return row.AsOf(as_of_.value_or(UINT64_MAX)); }
+  // Skipping a row that is newer than `as_of_` is left to LevelDB. Only it knows where the next row
+  // of the other tables is, so a seek that skipped here could walk through the whole memtable.
+  const Version* FirstOf(const Row& row) const {
+    const Version* version = row.newest.load(std::memory_order_acquire);
+    while (version->sequence() > as_of_.value_or(UINT64_MAX) && version->older != nullptr)
+      version = version->older;
+    return version;
+  }
 
   const Version* Before(const Version* older, const Row& row) const {
     const Version* version = FirstOf(row);
@@ -93,18 +100,14 @@ class Memtable::Iterator final : public leveldb::Iterator {
   }
 
   void MoveUpFrom(const Row* row) {
-    for (version_ = nullptr; row != nullptr; row = row->next.load(std::memory_order_acquire)) {
-      if (const Version* const first = FirstOf(*row)) return StandOn(row, first);
-    }
+    version_ = nullptr;
+    if (row != nullptr) StandOn(row, FirstOf(*row));
   }
 
   void MoveDownFrom(std::optional<std::string_view> end) {
     version_ = nullptr;
-    while (const Row* const row = table_.RowsAround(end).first) {
-      if (!as_of_.has_value()) return StandOn(row, Before(nullptr, *row));
-      if (const Version* const only = FirstOf(*row)) return StandOn(row, only);
-      end = row->key();
-    }
+    const Row* const row = table_.RowsAround(end).first;
+    if (row != nullptr) StandOn(row, as_of_.has_value() ? FirstOf(*row) : Before(nullptr, *row));
   }
 
   void StandOn(const Row* row, const Version* version) {

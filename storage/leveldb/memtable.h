@@ -85,7 +85,8 @@ class Memtable {
   void Add(uint64_t trailer, std::string_view key, std::string_view value);
   // Returns the newest version up to that sequence number, or null.
   const Version* Find(std::string_view key, uint64_t as_of) const;
-  // Its keys end with their trailers. With `as_of`, it has only the versions that Find returns.
+  // Its keys end with their trailers. With `as_of`, it has one version of each row: the one that
+  // Find returns, or else the oldest.
   std::unique_ptr<leveldb::Iterator> NewIterator(std::optional<uint64_t> as_of);
   // Leaves out the versions that were replaced up to that sequence number. It only moves forward.
   std::unique_ptr<leveldb::Iterator> NewFlushIterator(uint64_t replaced_upto);

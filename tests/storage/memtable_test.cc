@@ -40,11 +40,16 @@ TEST(MemtableTest, IteratorsAndGetsMatchASortedMap) {
     if (random.Chance(1, 2)) {
       as_of = random.Below(sequence + 1);
       std::erase_if(visible, [&, last = std::string()](const auto& one) mutable {
-        return std::cmp_greater(-one.first.second, *as_of) ||
+        const auto next = all.upper_bound(one.first);
+        const bool has_older = next != all.end() && next->first.first == one.first.first;
+        return (std::cmp_greater(-one.first.second, *as_of) && has_older) ||
                std::exchange(last, one.first.first) == one.first.first;
       });
-      for (const auto& [place, value] : visible)
-        ASSERT_EQ(table.Find(place.first, *as_of)->value(), value);
+      for (const auto& [place, value] : visible) {
+        const Memtable::Version* const found = table.Find(place.first, *as_of);
+        ASSERT_EQ(found == nullptr, std::cmp_greater(-place.second, *as_of));
+        ASSERT_TRUE(found == nullptr || found->value() == value);
+      }
     }
     const auto rows = table.NewIterator(as_of);
     const std::pair<std::string, int64_t> target(draw_key(), -random.Below(sequence));
@@ -65,6 +70,19 @@ TEST(MemtableTest, IteratorsAndGetsMatchASortedMap) {
     }
     ASSERT_EQ(rows->Valid(), expected != visible.end());
   }
+}
+
+// Otherwise each seek of an old view would walk to the end of the memtable.
+TEST(MemtableTest, SeeksStopAtRowsThatAreNewerThanTheView) {
+  Memtable table;
+  for (uint64_t row = 5; row <= 9; ++row) table.Add(row << 8 | 1, std::to_string(row), "");
+  const auto rows = table.NewIterator(1);
+  rows->Seek(WithTrailer("65", 1));
+  ASSERT_TRUE(rows->Valid());
+  EXPECT_EQ(rows->key().ToString(), WithTrailer("7", 7));
+  rows->Prev();
+  ASSERT_TRUE(rows->Valid());
+  EXPECT_EQ(rows->key().ToString(), WithTrailer("6", 6));
 }
 
 TEST(MemtableTest, SortsManyKeysWithCommonPrefixesAndZeroBytes) {
@@ -94,7 +112,8 @@ TEST(MemtableTest, ReadersThatSortBesideAWriterMissNoRow) {
     for (uint64_t as_of = 0; as_of < kRows;) {
       const auto rows = table.NewIterator(as_of = written);
       uint64_t count = 0;
-      for (rows->SeekToFirst(); rows->Valid(); rows->Next()) ++count;
+      for (rows->SeekToFirst(); rows->Valid(); rows->Next())
+        count += LoadFixed64(rows->key().data() + rows->key().size() - 8) >> 8 <= as_of ? 1 : 0;
       ASSERT_EQ(count, as_of);
     }
   };
