@@ -103,9 +103,10 @@ class LevelDBEngine : public Engine {
                    const std::optional<std::string>& end);
   absl::Status BeginFlush(LevelDBDatabase& open) ABSL_EXCLUSIVE_LOCKS_REQUIRED(write_mu_);
   // Makes those of the tables that still exist and hold garbage part of the next compaction of
-  // their range. Returns whether there were any.
+  // their range, which ends at `end`. Returns whether there were any.
   absl::StatusOr<bool> TouchTablesWithGarbage(LevelDBDatabase& open,
-                                              const std::vector<uint64_t>& tables);
+                                              const std::vector<uint64_t>& tables,
+                                              const std::optional<std::string>& end);
   // Writes the row again as it is, or deletes it again.
   absl::Status Touch(LevelDBDatabase& open, const std::string& key);
   // True if rows were deleted since it last returned true, and the next compaction will see that.

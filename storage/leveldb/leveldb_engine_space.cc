@@ -120,14 +120,15 @@ void LevelDBEngine::CompactSkippedRows() {
   if (!CheckSpaceToCompact().ok() || !FlushBeforeCompaction(**open)) return;
   const absl::StatusOr<ManifestContents> contents = ReadTables(**open);
   if (!contents.ok()) return;
-  // Only the deepest table with the key can be left as it is. The range must reach its last key.
+  // Only the deepest table with the key can be left as it is. It may span the whole shard, so
+  // the range is only that key.
   const auto depth = [&key](const auto& table) {
     return std::pair(table.second.first_key <= key && key <= table.second.last_key,
                      table.second.level);
   };
   const auto deepest = std::ranges::max_element(contents->tables, {}, depth);
   if (deepest == contents->tables.end() || !depth(*deepest).first) return;
-  CompactWholly(**open, key, deepest->second.last_key, {deepest->first});
+  CompactWholly(**open, key, key, {deepest->first});
   // Reads have gone on skipping the same rows meanwhile.
   (*open)->skipped.TakeSample();
 }
@@ -144,7 +145,7 @@ void LevelDBEngine::CompactWholly(LevelDBDatabase& open, const std::string& from
                                   const std::optional<std::string>& end,
                                   const std::vector<uint64_t>& tables) {
   CompactPart(open, from, end);
-  if (!TouchTablesWithGarbage(open, tables).value_or(false)) return;
+  if (!TouchTablesWithGarbage(open, tables, end).value_or(false)) return;
   FlushAndWait(open);
   CompactPart(open, from, end);
 }
@@ -168,7 +169,8 @@ void LevelDBEngine::CompactPart(LevelDBDatabase& open, const std::string& from,
 // LevelDB rewrites a table of the deepest level only to merge another into it. Such a table holds
 // garbage if a flush has put it there, or if a view was open when it was written.
 absl::StatusOr<bool> LevelDBEngine::TouchTablesWithGarbage(LevelDBDatabase& open,
-                                                           const std::vector<uint64_t>& tables) {
+                                                           const std::vector<uint64_t>& tables,
+                                                           const std::optional<std::string>& end) {
   std::vector<std::string> keys;
   {
     const LevelDBEnv::RemovalPause pause(*open.env);
@@ -180,7 +182,8 @@ absl::StatusOr<bool> LevelDBEngine::TouchTablesWithGarbage(LevelDBDatabase& open
       FLOTILLA_ASSIGN_OR_RETURN(const uint64_t garbage,
                                 sampler.Estimate({number}, kGarbageSamples));
       if (garbage == 0) continue;
-      keys.push_back(table->second.last_key);
+      const std::string& last = table->second.last_key;
+      keys.push_back(end.has_value() ? std::min(last, *end) : last);
       // Under a view, the rows of one key can span two tables. The older go only with the newer.
       const std::string& first = table->second.first_key;
       const auto ends_there = [&](const auto& other) { return other.second.last_key == first; };

@@ -1,11 +1,13 @@
 // Holds LevelDB to a model while its tables age: many tiny tables in many levels, views that stay
 // open across compactions, reclaiming, checkpoints and reopening.
+#include <algorithm>
 #include <cstdint>
 #include <deque>
 #include <memory>
 #include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "base/random.h"
 #include "tests/storage/engine_world.h"
@@ -134,6 +136,42 @@ TEST_P(LevelDBAgeing, RowsMatchTheModelAndNoGarbageRemains) {
 }
 
 INSTANTIATE_TEST_SUITE_P(Seeds, LevelDBAgeing, ::testing::Range<uint64_t>(1, 13));
+
+TEST(LevelDBAgedQueue, IsCompactedWithoutTheTablesOfOtherKeys) {
+  SetLevelDBShape({.table_bytes = 500, .block_bytes = 1});
+  const std::unique_ptr<EngineWorld> world = EngineWorld::Make(EngineKind::kLevelDBWithoutSyncs);
+  std::unique_ptr<Engine> engine = world->Open().value();
+  // Each row ends a table of a deep level, so none of those tables covers the queue.
+  level_of_next_flush = 5;
+  for (uint64_t index = 1; index <= 2; ++index) {
+    WriteBatch rows;
+    for (const char key : std::string("aklmnopqrs")) rows.Put({key}, std::string(600, 'v'));
+    EXPECT_EQ(engine->Write(rows, LogIndex(index)), absl::OkStatus());
+    EXPECT_EQ(engine->ReclaimSpace(""), std::nullopt);
+  }
+  level_of_next_flush = 0;
+  std::vector<std::string> tables = world->disk().List(world->dir()).value();
+  std::erase_if(tables, [](const std::string& name) { return !name.ends_with(".ldb"); });
+  EXPECT_GE(tables.size(), 10U);
+
+  WriteBatch batch;
+  for (int job = 0; job < 1000; ++job) batch.Delete("job/" + std::to_string(job));
+  for (const char key : std::string("klmnopqrs")) batch.Put({key}, "v");
+  EXPECT_EQ(engine->Write(batch, LogIndex(3)), absl::OkStatus());
+  const auto reads_become_slow = [&engine] {
+    for (int i = 0; i < 200; ++i) engine->NewIterator()->SeekWithin("job/", "job0");
+    return engine->SkipsManyRows();
+  };
+  EXPECT_TRUE(reads_become_slow());
+  engine->CompactSkippedRows();
+  EXPECT_FALSE(reads_become_slow());
+  const auto is_removed = [&world](const std::string& name) {
+    return !world->disk().Exists(JoinPath(world->dir(), name)).value();
+  };
+  EXPECT_EQ(std::ranges::count_if(tables, is_removed), 0);
+  engine.reset();
+  SetLevelDBShape({});
+}
 
 }  // namespace
 }  // namespace flotilla::storage
