@@ -3,6 +3,7 @@
 #define FLOTILLA_CLI_COORDINATION_STREAMING_H_
 
 #include <chrono>
+#include <functional>
 
 #include "cli/io/context.h"
 #include "cli/io/printer.h"
@@ -17,13 +18,17 @@ inline Printer MakeStreamPrinter(Context& context) {
 }
 
 // Waits for the next result of a Watcher or an Observer. Returns nullopt once standard output has
-// failed, so that `flotilla watch KEY | head -1` ends without a second change.
+// failed, so that `flotilla watch KEY | head -1` ends without a second change. Calls
+// `meanwhile` a few times a second.
 template <typename Source>
-auto NextWhileRead(Environment& environment, Source& source) {
+auto NextWhileRead(
+    Environment& environment, Source& source, const std::function<void()>& meanwhile = [] {}) {
   decltype(source.Next(std::chrono::milliseconds())) next;
-  while (environment.out && !next.has_value()) {
+  while (environment.out) {
     next = source.Next(std::chrono::milliseconds(200));
-    if (!next.has_value()) environment.probe_out();
+    if (next.has_value()) break;
+    environment.probe_out();
+    meanwhile();
   }
   return next;
 }

@@ -1,6 +1,7 @@
 #include "cli/coordination/watch_command.h"
 
 #include <cerrno>
+#include <chrono>
 #include <filesystem>
 #include <fstream>
 #include <system_error>
@@ -19,6 +20,8 @@ namespace {
 
 // Far more than the cursor of a cluster with a shard for each slot.
 constexpr uintmax_t kCursorFileBytesMax = 1 << 20;
+// Even an idle watch gets a batch every ten seconds.
+constexpr std::chrono::seconds kSilenceBeforeWarning{15};
 
 Status CursorFileError(const char* verb, const std::string& name) {
   return Status(StatusCode::kInternal, std::string("cannot ") + verb + " " + Quoted(name) + ": " +
@@ -122,6 +125,16 @@ class WatchPrinter {
   bool is_listing_ = false;
 };
 
+// A watch retries for ever and does not say why it fails, so a read finds that out.
+void WarnOfSilence(std::ostream& err, KvClient& client, const WatchArguments& arguments) {
+  std::string key = arguments.key.value_or(arguments.range.from);
+  if (key.empty()) key.push_back('\0');
+  const Status why = client.Get(std::move(key), {.timeout = std::chrono::seconds(1)}).status();
+  err << "warning: no node has served the watch for " << kSilenceBeforeWarning.count()
+      << " seconds, and it keeps trying"
+      << (why.code() == StatusCode::kUnavailable ? ": " + why.message() : "") << "\n";
+}
+
 ExitCode ReportEndOfWatch(Context& context, const WatchOptions& options, const Status& why) {
   if (options.cursor.empty() || why.code() != StatusCode::kInvalidArgument) {
     return context.Report("watch", why);
@@ -151,9 +164,15 @@ ExitCode RunWatch(Context& context, const WatchArguments& arguments) {
                                               : client->Watch(arguments.range, options);
   WatchPrinter printer(context, arguments, options.cursor);
   while (!printer.is_done()) {
-    const auto batch = NextWhileRead(environment, watcher);
+    const auto warn_at = environment.now() + kSilenceBeforeWarning;
+    bool has_warned = false;
+    const auto batch = NextWhileRead(environment, watcher, [&] {
+      if (environment.now() >= warn_at && !std::exchange(has_warned, true))
+        WarnOfSilence(environment.err, *client, arguments);
+    });
     if (!batch.has_value()) return kExitOther;
     if (!batch->ok()) return ReportEndOfWatch(context, options, batch->status());
+    if (has_warned) environment.err << "the watch is being served again\n";
     const Status handled = printer.Handle(**batch);
     if (!handled.ok()) return context.Report("save the cursor", handled);
   }

@@ -4,6 +4,7 @@ import contextlib
 import json
 import pathlib
 import re
+import select
 import shutil
 import subprocess
 from collections.abc import Callable, Iterator
@@ -80,9 +81,13 @@ def test_a_watch_lists_only_a_restored_cluster(single: GrpcCluster, tmp_path: pa
         replace(single)
         wait_until(lambda: re.search(r"watched_ranges\S* 1", node.get_page("/metrics")[1]),
                    "the watch has asked for a listing")
+        assert watch.stderr and select.select([watch.stderr], [], [], 60)[0]
+        assert re.fullmatch("warning: .* belongs to a different cluster.*\n",
+                            watch.stderr.readline())
         tool(node, "backup", "restore", tmp_path / "backup")
         for line in listing:
             assert watch.stdout.readline() == line
+        assert watch.stderr.readline() == "the watch is being served again\n"
 
 
 def test_a_refused_login_ends_a_call_on_a_new_connection(
