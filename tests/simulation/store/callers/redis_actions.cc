@@ -320,7 +320,10 @@ class RedisTransaction : public std::enable_shared_from_this<RedisTransaction> {
       run.Expect(is_nil ? may_abort : may_run);
       if (!is_nil) commands(run);
     };
-    NoteHowCommandsRun(request.AddAtomic(step, KeysOfAll(commands_, true)), commands_);
+    std::set<sharding::Slot> watched_slots;
+    for (const auto& [key, positions] : watched_) watched_slots.insert(sharding::SlotOf(key));
+    NoteHowCommandsRun(request.AddAtomic(step, KeysOfAll(commands_, true), watched_slots),
+                       commands_);
   }
 
   Caller& caller_;

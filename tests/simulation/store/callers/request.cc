@@ -150,9 +150,9 @@ Chain& Request::Add(Step step, std::set<std::string> writable, Ending ending) {
   return chain;
 }
 
-Chain& Request::AddAtomic(Step step, std::set<std::string> writable) {
+Chain& Request::AddAtomic(Step step, std::set<std::string> writable,
+                          std::set<sharding::Slot> slots) {
   Chain& chain = Add(std::move(step), std::move(writable));
-  std::set<sharding::Slot> slots;
   for (const auto& [permission, key] : access().needs) slots.insert(sharding::SlotOf(key));
   if (slots.size() == 1) return chain;
   for (const sharding::Slot slot : slots) chain.batch = Random(chain.batch + slot.value).Next();

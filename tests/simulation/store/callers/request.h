@@ -9,6 +9,7 @@
 #include <string>
 #include <utility>
 
+#include "sharding/slot.h"
 #include "tests/simulation/store/callers/ports.h"
 #include "tests/simulation/store/checkers/access_checker.h"
 #include "tests/simulation/store/checkers/call_checker.h"
@@ -76,8 +77,8 @@ class Request {
   }
   Chain& Add(Step step, std::set<std::string> writable, Ending ending);
   // Like Add, for an atomic call. Across slots, it may share a commit with others on the same
-  // slots.
-  Chain& AddAtomic(Step step, std::set<std::string> writable);
+  // slots. Those include `slots`, in which it needs no permission.
+  Chain& AddAtomic(Step step, std::set<std::string> writable, std::set<sharding::Slot> slots = {});
   // Fails the run if the call was served and this is false.
   void Expect(bool holds);
   // The counts of all chains so far add up to `total`.
