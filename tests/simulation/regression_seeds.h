@@ -94,6 +94,7 @@ inline constexpr RegressionSeed kStoreRegressions[] = {
     {53070741, "followers waited for a larger batch while they refused further entries"},
     {53110511, "two transactions from before a watch finished out of order in one slot"},
     {53154139, "the checker expected a reap while the leader waited 385 ms for its disk"},
+    {53201490, "the checker ignored a watched key's slot when MULTIs shared a commit"},
     {125592351, "the checker mistook a user's connection limit for the storage quota"},
     {125592711, "the checker expected a delete to work on a connection beyond the limit"},
     {193, "with users: a script that caught a size error and failed later lost its writes"},
@@ -111,6 +112,7 @@ inline constexpr RegressionSeed kStoreRegressions[] = {
 
 inline constexpr RegressionSeed kScrubRegressions[] = {
     {556, "a shard that logged an entry each second never noticed that it had no deadline left"},
+    {53230926, "the check for garbage spent most of its time on other nodes"},
 };
 
 inline constexpr RegressionSeed kBackupRegressions[] = {

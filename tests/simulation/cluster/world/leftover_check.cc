@@ -121,17 +121,19 @@ bool LeftoverCheck::AwaitTidiness() {
   runner_.RunUntil(run_.world.now() + std::chrono::seconds(2));
   run_.promptness->Stop();
   const Duration end = run_.world.now() + run_.options.liveness_limit;
-  for (const NodeIndex node : supervisor_.core()) {
-    if (supervisor_.IsDownForGood(node)) continue;
-    std::string left = WhatIsLeftOver(node);
-    while (!run_.record.failed() && !left.empty()) {
-      run_.record.Mark("cluster.left_over");
-      if (run_.world.now() >= end) {
-        run_.record.Fail("leftover: node " + ToString(NodeOf(node)) + " keeps " + left);
-      }
-      runner_.RunUntil(run_.world.now() + milliseconds(100));
-      left = WhatIsLeftOver(node);
-    }
+  // All nodes are polled together. One after the other, their waits would add up.
+  std::vector<NodeIndex> untidy = supervisor_.core();
+  const auto is_tidy = [&](NodeIndex node) {
+    const std::string left = supervisor_.IsDownForGood(node) ? "" : WhatIsLeftOver(node);
+    if (!left.empty() && run_.world.now() >= end)
+      run_.record.Fail("leftover: node " + ToString(NodeOf(node)) + " keeps " + left);
+    return left.empty();
+  };
+  while (!run_.record.failed()) {
+    std::erase_if(untidy, is_tidy);
+    if (untidy.empty()) break;
+    run_.record.Mark("cluster.left_over");
+    runner_.RunUntil(run_.world.now() + milliseconds(100));
   }
   return !run_.record.failed();
 }
