@@ -108,7 +108,7 @@ std::optional<StepEnd> EndWithoutRoom(const StepUnderWay& under_way, const Shard
       under_way.cancelled.has_value() || reports.now - under_way.advanced_at < kWaitForRoom) {
     return std::nullopt;
   }
-  const absl::Status room = CheckRoom(to, shard, reports);
+  const absl::Status room = CheckRoom(to, shard, reports, /*copies=*/{});
   if (room.ok()) return std::nullopt;
   return StepEnd{kv::OperationState::kFailed, std::string(StdView(room.message()))};
 }
@@ -131,7 +131,7 @@ void Balancer::Tick(const ClusterReports& reports, uint32_t replicas) {
   if (options_.plans && !recording_ && news_.empty()) {
     const sharding::ClusterView view = View(reports, shards, replicas);
     AdoptLearners(reports, shards, view);
-    if (news_.empty()) BeginSteps(shards, view, reports.now);
+    if (news_.empty()) BeginSteps(reports, shards, view);
   }
   Record(reports.wall_now);
   SendOrders(reports, shards, replicas);
@@ -182,7 +182,8 @@ absl::StatusOr<kv::OperationRecord> Balancer::Asked(const sharding::Step& step,
   if (running == nullptr || running->step != step) {
     FLOTILLA_RETURN_IF_ERROR(CheckRequestedStep(step, shard->second, reports.metadata,
                                                 [&](NodeId node) { return IsUp(node, reports); }));
-    FLOTILLA_RETURN_IF_ERROR(CheckRoom(step, shard->second, reports, options_.down_after));
+    FLOTILLA_RETURN_IF_ERROR(CheckRoom(step, shard->second, reports,
+                                       UnreportedCopies(reports, shards), options_.down_after));
   }
   return RecordOf(step, kAskedFor, claim);
 }
@@ -390,17 +391,23 @@ void Balancer::AdoptLearners(const ClusterReports& reports, const Shards& shards
   }
 }
 
-void Balancer::BeginSteps(const Shards& shards, const sharding::ClusterView& view, MonoTime now) {
+void Balancer::BeginSteps(const ClusterReports& reports, const Shards& shards,
+                          const sharding::ClusterView& view) {
   // The limit for each node protects the nodes, so that for the cluster may grow with their number.
   sharding::PlannerOptions planner = options_.planner;
   planner.max_moves = std::max(planner.max_moves, static_cast<uint32_t>(view.nodes.size()));
   const sharding::Plan plan = sharding::MakePlan(view, planner);
+  CopyBytes copies = UnreportedCopies(reports, shards);
   for (size_t i = 0; i < plan.at_once; ++i) {
     const auto& [step, cause] = plan.steps[i];
-    Begin(step, ToString(cause), shards.at(ShardOf(step)), now,
+    const ShardReport& shard = shards.at(ShardOf(step));
+    // The planner knows only that each copy fits by itself. Its next view counts the others.
+    if (i > 0 && !CheckRoom(step, shard, reports, copies, options_.down_after).ok()) return;
+    AddCopies(step, shard, copies);
+    Begin(step, ToString(cause), shard, reports.now,
           SplitReason(plan.steps[i], view, options_.planner));
     if (cause == sharding::Cause::kLoadBalance) {
-      settled_[ShardOf(step)] = now + kSettledSpans * options_.load_span;
+      settled_[ShardOf(step)] = reports.now + kSettledSpans * options_.load_span;
     }
   }
 }

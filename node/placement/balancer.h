@@ -112,7 +112,8 @@ class Balancer {
   void Weigh(sharding::ClusterView& view) const;
   void AdoptLearners(const ClusterReports& reports, const Shards& shards,
                      const sharding::ClusterView& view);
-  void BeginSteps(const Shards& shards, const sharding::ClusterView& view, MonoTime now);
+  void BeginSteps(const ClusterReports& reports, const Shards& shards,
+                  const sharding::ClusterView& view);
   void Begin(const sharding::Step& step, std::string_view cause, const ShardReport& shard,
              MonoTime now, std::string reason = "");
   void Record(WallTime now);

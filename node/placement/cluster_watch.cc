@@ -1,6 +1,7 @@
 #include "node/placement/cluster_watch.h"
 
 #include <algorithm>
+#include <chrono>
 #include <string>
 #include <utility>
 
@@ -67,19 +68,34 @@ sharding::ShardView ShardOf(const ShardReport& shard) {
   return view;
 }
 
-uint64_t RoomOn(NodeId node, const ClusterReports& reports) {
+// Every member applies a split, so each of them needs the space.
+std::vector<NodeId> NodesThatCopy(const sharding::Step& step, const ShardReport& shard) {
+  std::vector<NodeId> nodes;
+  if (std::holds_alternative<sharding::SplitShard>(step)) {
+    for (const sharding::ReplicaPlace& place : shard.claim.configuration.replicas)
+      nodes.push_back(place.node);
+  } else if (const NodeId to = TargetOf(step); !to.is_none()) {
+    nodes.push_back(to);
+  }
+  return nodes;
+}
+
+uint64_t RoomOn(NodeId node, const ClusterReports& reports, const CopyBytes& copies) {
   const auto heard = reports.heard.find(node);
   if (heard == reports.heard.end()) return UINT64_MAX;
-  return heard->second.report.room_bytes.value_or(UINT64_MAX);
+  const uint64_t room = heard->second.report.room_bytes.value_or(UINT64_MAX);
+  return copies.contains(node) ? room - std::min(room, copies.at(node)) : room;
 }
 
 // Keeps the planner from the steps that CheckRoom would refuse.
 void RuleOutCopiesWithoutRoom(const ClusterReports& reports,
                               const std::map<ShardId, ShardReport>& shards,
                               sharding::ClusterView& view) {
+  const CopyBytes copies = UnreportedCopies(reports, shards);
   std::multimap<uint64_t, NodeId> by_room;
   for (const sharding::NodeView& node : view.nodes) {
-    if (node.state != NodeState::kDown) by_room.emplace(RoomOn(node.node, reports), node.node);
+    if (node.state != NodeState::kDown)
+      by_room.emplace(RoomOn(node.node, reports, copies), node.node);
   }
   auto planned = view.shards.begin();
   for (const auto& [id, shard] : shards) {
@@ -159,8 +175,30 @@ std::optional<Duration> DowntimeOf(NodeId node, const ClusterReports& reports,
   return silence > down_after ? std::optional(silence) : std::nullopt;
 }
 
-absl::Status CheckRoom(NodeId node, const ShardReport& shard, const ClusterReports& reports) {
-  const uint64_t room = RoomOn(node, reports);
+// A copy that is partly written counts twice, which only delays the next one.
+CopyBytes UnreportedCopies(const ClusterReports& reports,
+                           const std::map<ShardId, ShardReport>& shards) {
+  CopyBytes copies;
+  for (const auto& [id, record] : reports.metadata.operations()) {
+    const auto shard = shards.find(sharding::ShardOf(record.step));
+    if (shard == shards.end()) continue;
+    const bool has_succeeded = record.state == kv::OperationState::kSucceeded;
+    const Duration ago = std::chrono::abs(reports.wall_now - record.ended);
+    for (const NodeId node : NodesThatCopy(record.step, shard->second)) {
+      if (!record.has_ended() || (has_succeeded && ago < SilenceOf(node, reports)))
+        copies[node] += shard->second.stored_bytes;
+    }
+  }
+  return copies;
+}
+
+void AddCopies(const sharding::Step& step, const ShardReport& shard, CopyBytes& copies) {
+  for (const NodeId node : NodesThatCopy(step, shard)) copies[node] += shard.stored_bytes;
+}
+
+absl::Status CheckRoom(NodeId node, const ShardReport& shard, const ClusterReports& reports,
+                       const CopyBytes& copies) {
+  const uint64_t room = RoomOn(node, reports, copies);
   if (room >= shard.stored_bytes) return absl::OkStatus();
   return absl::FailedPreconditionError("node " + ToString(node) + " needs " +
                                        std::to_string(((shard.stored_bytes - room) >> 20) + 1) +
@@ -168,18 +206,15 @@ absl::Status CheckRoom(NodeId node, const ShardReport& shard, const ClusterRepor
 }
 
 absl::Status CheckRoom(const sharding::Step& step, const ShardReport& shard,
-                       const ClusterReports& reports, Duration down_after) {
-  if (std::holds_alternative<sharding::SplitShard>(step)) {
-    // Every member applies the split, so each of them needs the space.
-    for (const sharding::ReplicaPlace& place : shard.claim.configuration.replicas) {
-      if (DowntimeOf(place.node, reports, down_after).has_value()) continue;
-      FLOTILLA_RETURN_IF_ERROR(CheckRoom(place.node, shard, reports));
-    }
-  }
+                       const ClusterReports& reports, const CopyBytes& copies,
+                       Duration down_after) {
   // A learner may have its copy already.
-  const NodeId to = TargetOf(step);
-  if (to.is_none() || shard.claim.configuration.On(to) != nullptr) return absl::OkStatus();
-  return CheckRoom(to, shard, reports);
+  if (shard.claim.configuration.On(TargetOf(step)) != nullptr) return absl::OkStatus();
+  for (const NodeId node : NodesThatCopy(step, shard)) {
+    if (DowntimeOf(node, reports, down_after).has_value()) continue;
+    FLOTILLA_RETURN_IF_ERROR(CheckRoom(node, shard, reports, copies));
+  }
+  return absl::OkStatus();
 }
 
 sharding::ClusterView ViewOf(const ClusterReports& reports,

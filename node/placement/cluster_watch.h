@@ -43,11 +43,19 @@ Duration SilenceOf(NodeId node, const ClusterReports& reports);
 // longer than `down_after`, or if its disk is hung.
 std::optional<Duration> DowntimeOf(NodeId node, const ClusterReports& reports, Duration down_after);
 
-// Fails if the node has reported too little free space for one more copy of the shard.
-absl::Status CheckRoom(NodeId node, const ShardReport& shard, const ClusterReports& reports);
+// For each node, the size of the copies of shards that its last report may not include.
+using CopyBytes = std::map<NodeId, uint64_t>;
+// Counts the operations that are running, or have succeeded since that report.
+CopyBytes UnreportedCopies(const ClusterReports& reports,
+                           const std::map<ShardId, ShardReport>& shards);
+void AddCopies(const sharding::Step& step, const ShardReport& shard, CopyBytes& copies);
+
+// Fails if the node has reported too little free space for `copies` and one more of the shard.
+absl::Status CheckRoom(NodeId node, const ShardReport& shard, const ClusterReports& reports,
+                       const CopyBytes& copies);
 // Checks every node that is up and would write such a copy in the step.
 absl::Status CheckRoom(const sharding::Step& step, const ShardReport& shard,
-                       const ClusterReports& reports, Duration down_after);
+                       const ClusterReports& reports, const CopyBytes& copies, Duration down_after);
 
 // Builds the view without load, which LoadWatch supplies. A shard with a running step appears as it
 // will be after that step.

@@ -19,12 +19,7 @@ constexpr uint32_t kReplicasPerShard = 3;
 
 LoadRig::LoadRig(uint64_t nodes, uint64_t shards, sharding::PlannerOptions planner)
     : nodes_(nodes), options_{.planner = planner} {
-  for (uint64_t id = 1; id <= nodes; ++id) {
-    Change(metadata_.Register({.node = NodeId(id),
-                               .incarnation = Incarnation(id),
-                               .peer_address = "p",
-                               .client_address = "c"}));
-  }
+  for (uint64_t id = 1; id <= nodes; ++id) Register(id);
   for (uint64_t i = 0; i < shards; ++i) {
     sharding::ShardClaim& claim = shards_[ShardId(i + 1)];
     const uint64_t first = i * sharding::kSlotCount / shards;
@@ -46,6 +41,25 @@ LoadRig::LoadRig(uint64_t nodes, uint64_t shards, sharding::PlannerOptions plann
   }
   Ask({}, [](const auto&, sharding::Slot, Duration) { return 0; });
   Elect();
+}
+
+void LoadRig::Register(uint64_t node) {
+  Change(metadata_.Register({.node = NodeId(node),
+                             .incarnation = Incarnation(node),
+                             .peer_address = "p",
+                             .client_address = "c"}));
+}
+
+NodeId LoadRig::AddSmallNode(uint64_t shards, Duration interval) {
+  Register(nodes_ + 1);
+  small_ = {NodeId(nodes_ + 1), shards, interval};
+  return small_->node;
+}
+
+uint64_t LoadRig::ReplicasOn(NodeId node) const {
+  return std::ranges::count_if(shards_, [node](const auto& shard) {
+    return shard.second.configuration.On(node) != nullptr;
+  });
 }
 
 void LoadRig::Ask(std::vector<sharding::Slot> slots, LoadAt load) {
@@ -132,10 +146,19 @@ void LoadRig::Report() {
     heard_[NodeId(id)].at = now_;
     heard_[NodeId(id)].report.shards.clear();
   }
+  if (small_.has_value()) {
+    MetadataKeeper::Heard& heard = heard_[small_->node];
+    heard.report.shards.clear();
+    if (now_ >= heard.at + small_->interval) {
+      heard.at = now_;
+      heard.report.room_bytes = small_->shards - std::min(small_->shards, ReplicasOn(small_->node));
+    }
+  }
   for (const auto& [id, claim] : shards_) {
     Change(metadata_.Claim({&claim, 1}));
     ShardReport report{.claim = claim};
     report.claim.counters = {.bytes = 1, .load = windows_[id].load, .report = windows_[id].number};
+    report.stored_bytes = 1;
     report.load_sample = windows_[id].sample;
     for (const sharding::ReplicaPlace& place : claim.configuration.replicas) {
       if (place.role == sharding::ReplicaRole::kLearner) report.caught_up.push_back(place.node);

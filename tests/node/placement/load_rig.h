@@ -34,6 +34,9 @@ class LoadRig {
   void SetNoise(uint64_t percent) { noise_percent_ = percent; }
   // Whoever leads it says nothing of its load.
   void Mute(ShardId shard, bool mute = true) { muted_[shard] = mute; }
+  // Adds a node whose disk has room for so many shards, and which reports at this interval.
+  NodeId AddSmallNode(uint64_t shards, Duration interval);
+  uint64_t ReplicasOn(NodeId node) const;
   void Run(Duration time);
   // Another node leads the metadata shard from now on.
   void Elect();
@@ -63,6 +66,13 @@ class LoadRig {
     LoadSample sample;
   };
 
+  struct SmallNode {
+    NodeId node;
+    uint64_t shards = 0;
+    Duration interval;
+  };
+
+  void Register(uint64_t node);
   void Measure();
   LoadSample Sample(const sharding::ShardClaim& shard);
   void Report();
@@ -79,6 +89,7 @@ class LoadRig {
   Random random_{7};
   std::vector<sharding::Slot> slots_;
   LoadAt load_;
+  std::optional<SmallNode> small_;
   double scans_ = 0;
   uint64_t noise_percent_ = 0;
   std::map<ShardId, bool> muted_;

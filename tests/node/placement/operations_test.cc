@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "tests/node/placement/balancer_rig.h"
+#include "tests/node/placement/load_rig.h"
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -69,6 +70,17 @@ TEST(Operations, AMoveNeedsRoomOnItsTarget) {
   EXPECT_EQ(rig.state(1), OperationState::kFailed);
   EXPECT_THAT(rig.operation(1).reason, HasSubstr("free disk space"));
   EXPECT_THAT(rig.Learners(), IsEmpty());
+}
+
+TEST(Operations, MovesTogetherTakeNoMoreRoomThanTheirTargetHas) {
+  for (const int report_seconds : {1, 5}) {
+    for (uint64_t room = 1; room <= 5; ++room) {
+      LoadRig rig(3, 16, {});
+      const NodeId small = rig.AddSmallNode(room, std::chrono::seconds(report_seconds));
+      rig.Run(std::chrono::minutes(5));
+      EXPECT_EQ(rig.ReplicasOn(small), room) << report_seconds;
+    }
+  }
 }
 
 // Only the answer was lost.
