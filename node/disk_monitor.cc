@@ -55,9 +55,8 @@ void DiskMonitor::OnSpaceChecked(absl::StatusOr<uint64_t> free_bytes) {
   if (!free_bytes.ok()) return;
   state_.free_disk_bytes = *free_bytes;
   const uint64_t reserve = context_.options.disk_reserve_bytes;
-  // The engines stop at a quarter of the reserve, and deletes with them. A check misses what they
-  // have yet to flush, so it hands out only a part of the rest.
-  state_.rewrite_bytes_max = (*free_bytes - std::min(*free_bytes, reserve / 8 * 3)) / 8;
+  // A check misses what the engines have yet to flush, so it hands out only a part of the room.
+  state_.rewrite_bytes_max = RoomForRewrites(context_.options, *free_bytes) / 8;
   context_.pacing.rewritten_bytes = 0;
   // The log frees nothing until the memtables are flushed. The reserve has room for only so much of
   // them, because deletes and compactions need the rest.

@@ -290,6 +290,25 @@ def test_a_replica_that_failed_to_open_does_not_keep_the_log_on_a_full_disk(
 
 
 @as_root
+def test_a_failed_replica_with_many_entries_does_not_keep_the_log_either(
+        make_cluster: Callable[..., GrpcCluster], tmp_path: pathlib.Path) -> None:
+    with small_disk(tmp_path / "disk", 220) as disk:
+        cluster = make_cluster(1, [], disk)
+        node = cluster.nodes[0]
+        node.log = tmp_path / "node.log"
+        cluster.start()
+        for _ in range(28):
+            retry(lambda: put(node, 1))
+        node.kill()
+        shutil.rmtree(node.data / "shards" / str(shard_of(key(1))))
+        node.start()
+        for _ in range(250):
+            retry(lambda: put(node, 0))
+        assert node.has_logged("replica_failed") and node.has_logged("disk_low")
+        cluster.stop()
+
+
+@as_root
 @pytest.mark.parametrize("min_free_mib, free_mib", [(16, 0), (256, 136)])
 def test_a_split_is_refused_if_one_node_lacks_room(
         program: pathlib.Path, make_cluster: Callable[..., GrpcCluster],
