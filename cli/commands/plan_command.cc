@@ -53,7 +53,8 @@ std::string DescribeShortfalls(const std::vector<PlanShortfall>& shortfalls) {
   if (without_majority > 0) {
     return CountOf(without_majority, "shard") + " cannot be changed without a majority of voters";
   }
-  return "no node is available for " + CountOf(shortfalls.size(), "new replica") + "; add a node";
+  return "no node is available for " + CountOf(shortfalls.size(), "new replica") +
+         "; add a node or free disk space";
 }
 
 // Returns what prevents a part of the plan, or OK.
@@ -207,10 +208,11 @@ ExitCode RunPlan(Context& context, const std::string& title, Question question) 
   const Status obstacles = Blockers(*plan, question.changes);
   PrintPlan(context, *plan, question, obstacles.ok());
   if (obstacles.ok()) return kExitOk;
-  return ReportError(context.environment().err, title, obstacles,
-                     plan->balancer_off
-                         ? "move the replicas with flotilla shard move"
-                         : "add or restart a node; flotilla cluster health shows more");
+  return ReportError(
+      context.environment().err, title, obstacles,
+      plan->balancer_off
+          ? "move the replicas with flotilla shard move"
+          : "add or restart a node, or free disk space; see flotilla cluster health");
 }
 
 }  // namespace

@@ -144,7 +144,8 @@ Status ClusterAdmin::AwaitEmptyNode(uint64_t node) {
     return Status(StatusCode::kDeadlineExceeded,
                   "gave up: " + what +
                       (fewest.has_value() ? ", and nothing is moving: either no other node can "
-                                            "take a replica, or the nodes run with --balance=false"
+                                            "take a replica (check their disk space), or the "
+                                            "nodes run with --balance=false"
                                           : ""));
   }
 }

@@ -320,7 +320,7 @@ TEST_F(CliNodeTest, WhatCannotBeDoneIsToldByThePlan) {
   EXPECT_EQ(ran.err,
             "error: node drain 4 --dry-run: UNAVAILABLE\n"
             "why:   2 replicas would stay on the node\n"
-            "try:   add or restart a node; flotilla cluster health shows more\n");
+            "try:   add or restart a node, or free disk space; see flotilla cluster health\n");
   EXPECT_EQ(Run({"node", "drain", "4", "--dry-run", "--json"}).out,
             R"({"operation":"node drain","dry_run":true,"possible":false,"steps":[],)"
             R"("shortfalls":[{"shard_id":0,"obstacle":"no_target",)"
