@@ -377,7 +377,8 @@ class HealthCheck {
     Warn("disk_nearly_full", status.node_id,
          disk + " is nearly full, with " + std::to_string(resources.disk_free_bytes >> 20) +
              " MiB free; the node refuses writes below " +
-             std::to_string(resources.disk_min_free_bytes >> 20) + " MiB");
+             std::to_string(resources.disk_min_free_bytes >> 20) +
+             " MiB, counting its reserve as free");
   }
 
   void ExamineCertificate(const NodeStatus& status) {
