@@ -65,9 +65,11 @@ absl::StatusOr<Identity> Format(Disk& disk, const std::string& path, NodeId node
   Identity identity{.node = node, .incarnation = Incarnation(random.Next() | 1)};
   // Replicas sync only the names inside this directory, so its own name must be synced here.
   FLOTILLA_RETURN_IF_ERROR(disk.CreateDir(JoinPath(path, kShardsDir)));
-  FLOTILLA_RETURN_IF_ERROR(
-      ReplaceFileDurably(disk, JoinPath(path, kIdentityFile), EncodeIdentity(identity)));
+  const std::string bytes = EncodeIdentity(identity);
+  FLOTILLA_RETURN_IF_ERROR(ReplaceFileDurably(disk, JoinPath(path, kIdentityFile), bytes));
   FLOTILLA_RETURN_IF_ERROR(SyncOwnName(disk, path));
+  // The copy comes last here, because CheckEmpty refuses a copy without IDENTITY.
+  FLOTILLA_RETURN_IF_ERROR(ReplaceFileDurably(disk, JoinPath(path, kIdentityCopyFile), bytes));
   return identity;
 }
 

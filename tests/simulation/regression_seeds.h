@@ -16,6 +16,7 @@ struct RegressionSeed {
 };
 
 inline constexpr RegressionSeed kClusterRegressions[] = {
+    {53221754, "a node that had yet to join had no copy of its unreadable IDENTITY"},
     {53160960, "the checker placed a read too early for a delete of unknown outcome"},
     {1331, "two nodes that were cut off sent clients to each other for ever"},
     {31, "a replica that began again took entries on the move for lost"},

@@ -127,6 +127,14 @@ TEST_F(DataDirTest, OneOfTwoFilesIsEnoughToKnowWhoseItIs) {
   EXPECT_EQ(Open().status().code(), absl::StatusCode::kDataLoss);
 }
 
+TEST_F(DataDirTest, TheCopyExistsBeforeTheNodeHasJoined) {
+  const Incarnation incarnation = (*Open())->identity().incarnation;
+  ASSERT_TRUE(disk_.LoseSector("/data/n1/IDENTITY", 0).ok());
+  const auto dir = Open();
+  ASSERT_TRUE(dir.ok()) << dir.status();
+  EXPECT_EQ((*dir)->identity().incarnation, incarnation);
+}
+
 TEST_F(DataDirTest, ANewerFormatIsRefusedByName) {
   ASSERT_TRUE(Open().ok());
   auto bytes = ReadWholeFile(disk_, "/data/n1/IDENTITY");
