@@ -51,7 +51,11 @@ class Tracer {
     if (call.fate == OpFate::kFail || (!known && traits.only_reads)) return traits;
     traits.from = call.invoked;
     traits.until = known ? std::optional(call.completed) : hindsight_.HappenedBy(number);
-    if (call.fate == OpFate::kOver) traits.over = call.completed;
+    if (call.fate == OpFate::kOver) {
+      traits.over = call.completed;
+      // If it is known to have happened, it did so by its end.
+      if (traits.until.has_value()) traits.until = std::min(*traits.until, traits.over);
+    }
     for (const RowCondition& condition : call.conditions) traits.touched |= Key(condition.key);
     for (const auto* side : {&call.operations, &call.otherwise}) {
       if (call.refusal == Refusal::kNone && !call.MayHaveRun(*side)) continue;
