@@ -275,10 +275,18 @@ void Scenario::CompareStates(ShardId shard) {
     request.target.shard = shard;
     request.level = node::ReadLevel::kStale;
     request.read.operation = kv::ScanPage{.max_rows = 100'000, .max_bytes = 1 << 30};
-    clients_.Read(node, std::move(request), seconds(5),
-                  [&page](const node::ReadReply& reply) { page = reply; });
-    RunUntil([&page] { return page.has_value(); }, seconds(6));
-    ASSERT_TRUE(page.has_value() && page->error.ok()) << "node " << node << ": a stale scan fails";
+    // A node that has just started refuses clients until it has read the cluster's users.
+    const Duration end = world_.now() + seconds(5);
+    do {
+      if (std::exchange(page, std::nullopt).has_value()) RunFor(std::chrono::milliseconds(10));
+      clients_.Read(node, request, end - world_.now(),
+                    [&page](const node::ReadReply& reply) { page = reply; });
+      RunUntil([&page] { return page.has_value(); }, seconds(6));
+    } while (page.has_value() && page->error.reason == node::Reason::kNotReady &&
+             world_.now() < end);
+    ASSERT_TRUE(page.has_value() && page->error.ok())
+        << "node " << node
+        << ": a stale scan fails: " << (page ? page->error.message : "no answer");
     ++compared;
     const auto [first, added] =
         seen.try_emplace(page->result.applied, std::pair(node, page->result));
