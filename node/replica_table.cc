@@ -250,17 +250,18 @@ void ReplicaTable::SaveLogSpace() {
   const uint64_t few_bytes =
       std::min(context_.options.log.segment_bytes, context_.options.disk_reserve_bytes / 8);
   if (log.closed_bytes <= (log.disk_full ? 0 : few_bytes)) return;
-  // A large move must leave room for flushes, and free more than it takes.
+  // A large rewrite must leave room for flushes, and free more than it takes.
   const uint64_t room = RoomForRewrites(context_.options, context_.node.free_disk_bytes);
-  const uint64_t large_move_max = std::min(room, log.closed_bytes) / 2;
-  // Moving the records of the other groups again would only use up the last space.
+  const uint64_t large_rewrite_max = std::min(room, log.closed_bytes) / 2;
+  // Rewriting the records of the other groups would only use up the last space.
   for (const ShardId shard : context_.log.GroupsPinningClosed()) {
-    // A failed replica keeps all its entries, and moving them takes space before any is freed.
+    // A failed replica keeps all its entries, and a rewrite takes space before it frees any. Small
+    // rewrites run together, because all replicas may have failed. Large ones take turns.
     const auto kept = failed_.contains(shard) ? context_.log.Recall(shard) : std::nullopt;
     if (!kept.has_value() || context_.TakeRoomToRewrite(kept->entry_bytes)) {
       ShrinkLogOf(shard);
-    } else if (kept->entry_bytes <= large_move_max && !std::exchange(is_moving_entries_, true)) {
-      context_.log.Rewrite(shard, lifetime_.Guard([this] { is_moving_entries_ = false; }));
+    } else if (kept->entry_bytes <= large_rewrite_max && !std::exchange(in_large_rewrite_, true)) {
+      context_.log.Rewrite(shard, lifetime_.Guard([this] { in_large_rewrite_ = false; }));
     }
   }
 }

@@ -111,8 +111,8 @@ class ReplicaTable {
   std::map<ShardId, ReplicaId> lowest_allowed_;
   // The first replica of this process has had the data directory note that its log is in use.
   bool log_marked_ = false;
-  // SaveLogSpace moves the entries of only one large replica at a time.
-  bool is_moving_entries_ = false;
+  // Whether the log is rewriting the many entries of a failed replica for SaveLogSpace.
+  bool in_large_rewrite_ = false;
   size_t next_peer_asked_ = 0;  // by AskAboutReplicas
   Lifetime lifetime_;
 };

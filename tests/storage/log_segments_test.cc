@@ -503,6 +503,20 @@ TEST_F(LogSegmentsTest, ASnapshotMakesARewriteInProgressUnnecessary) {
   EXPECT_EQ(Describe(rig_.recovered(kGroup).entries), "41@1");
 }
 
+TEST_F(LogSegmentsTest, ARewriteInProgressEndsWhenItsGroupIsRemoved) {
+  rig_.Append(kGroup, Create());
+  rig_.Append(kGroup, Append(1, 6));
+  bool ended = false;
+  rig_.log().Rewrite(kGroup, [&] { ended = true; });
+  rig_.Queue(kGroup, TombstoneRecord{ReplicaId(9)});
+  rig_.Submit();
+  rig_.Settle();
+  EXPECT_TRUE(ended);
+  Restart();
+  EXPECT_TRUE(rig_.recovery().groups.empty());
+  EXPECT_EQ(rig_.recovery().tombstones.at(0).lowest_allowed, ReplicaId(9));
+}
+
 TEST_F(LogSegmentsTest, SegmentsAreNotReusedUnderARead) {
   Fill(kGroup, 12);
   const std::string first = rig_.Segments()[0];

@@ -273,36 +273,24 @@ def test_deletes_on_a_full_disk_do_not_disturb_a_backup(
 
 
 @as_root
+@pytest.mark.parametrize("disk_mib, flags, entries, puts", [
+    (80, ["--min-free-space=16MiB"], 0, 200),
+    (220, [], 28, 250),
+], ids=["no_entries", "many_entries"])
 def test_a_replica_that_failed_to_open_does_not_keep_the_log_on_a_full_disk(
-        make_cluster: Callable[..., GrpcCluster], tmp_path: pathlib.Path) -> None:
-    with small_disk(tmp_path / "disk", 80) as disk:
-        cluster = make_cluster(1, ["--min-free-space=16MiB"], disk)
+        make_cluster: Callable[..., GrpcCluster], tmp_path: pathlib.Path, disk_mib: int,
+        flags: list[str], entries: int, puts: int) -> None:
+    with small_disk(tmp_path / "disk", disk_mib) as disk:
+        cluster = make_cluster(1, flags, disk)
         node = cluster.nodes[0]
         node.log = tmp_path / "node.log"
         cluster.start()
-        node.terminate()
-        shutil.rmtree(node.data / "shards" / str(shard_of(key(1))))
-        node.start()
-        for _ in range(200):
-            retry(lambda: put(node, 0))
-        assert node.has_logged("replica_failed")
-        cluster.stop()
-
-
-@as_root
-def test_a_failed_replica_with_many_entries_does_not_keep_the_log_either(
-        make_cluster: Callable[..., GrpcCluster], tmp_path: pathlib.Path) -> None:
-    with small_disk(tmp_path / "disk", 220) as disk:
-        cluster = make_cluster(1, [], disk)
-        node = cluster.nodes[0]
-        node.log = tmp_path / "node.log"
-        cluster.start()
-        for _ in range(28):
+        for _ in range(entries):
             retry(lambda: put(node, 1))
         node.kill()
         shutil.rmtree(node.data / "shards" / str(shard_of(key(1))))
         node.start()
-        for _ in range(250):
+        for _ in range(puts):
             retry(lambda: put(node, 0))
         assert node.has_logged("replica_failed") and node.has_logged("disk_low")
         cluster.stop()
