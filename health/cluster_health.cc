@@ -376,9 +376,9 @@ class HealthCheck {
     if (size == 0 || resources.disk_free_bytes >= limit) return;
     Warn("disk_nearly_full", status.node_id,
          disk + " is nearly full, with " + std::to_string(resources.disk_free_bytes >> 20) +
-             " MiB free; the node refuses writes below " +
-             std::to_string(resources.disk_min_free_bytes >> 20) +
-             " MiB, counting its reserve as free");
+             " MiB free; the node refuses writes when the free space and its RESERVE file add up "
+             "to less than " +
+             std::to_string(resources.disk_min_free_bytes >> 20) + " MiB");
   }
 
   void ExamineCertificate(const NodeStatus& status) {
