@@ -401,7 +401,8 @@ void Balancer::BeginSteps(const ClusterReports& reports, const Shards& shards,
   for (size_t i = 0; i < plan.at_once; ++i) {
     const auto& [step, cause] = plan.steps[i];
     const ShardReport& shard = shards.at(ShardOf(step));
-    // The planner knows only that each copy fits by itself. Its next view counts the others.
+    // The planner checks only that each copy fits by itself. The next plan takes the steps begun
+    // here into account, and finds other targets for the rest.
     if (i > 0 && !CheckRoom(step, shard, reports, copies, options_.down_after).ok()) return;
     AddCopies(step, shard, copies);
     Begin(step, ToString(cause), shard, reports.now,

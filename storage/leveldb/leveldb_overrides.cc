@@ -57,6 +57,7 @@ leveldb::Status ApplyEditAndPlan(LevelDBVersionsLayout* versions, void* edit, vo
   const CompactionPlan::Choice next = plan.Next();
   version.fullest_level = next.level;
   version.fullness = next.fullness;
+  // A reader that opens a table copies the options without the mutex, but never uses this field.
   options.max_file_size = std::max<size_t>(options.max_file_size, plan.TableBytes());
   return applied;
 }

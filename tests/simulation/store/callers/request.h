@@ -77,7 +77,7 @@ class Request {
   }
   Chain& Add(Step step, std::set<std::string> writable, Ending ending);
   // Like Add, for an atomic call. Across slots, it may share a commit with others on the same
-  // slots. Those include `slots`, in which it needs no permission.
+  // slots. Its slots are those of the keys for which it needs a permission, and `slots`.
   Chain& AddAtomic(Step step, std::set<std::string> writable, std::set<sharding::Slot> slots = {});
   // Fails the run if the call was served and this is false.
   void Expect(bool holds);
