@@ -250,19 +250,32 @@ void ReplicaTable::SaveLogSpace() {
   const uint64_t few_bytes =
       std::min(context_.options.log.segment_bytes, context_.options.disk_reserve_bytes / 8);
   if (log.closed_bytes <= (log.disk_full ? 0 : few_bytes)) return;
-  // A large rewrite must leave room for flushes, and free more than it takes.
-  const uint64_t room = RoomForRewrites(context_.options, context_.node.free_disk_bytes);
-  const uint64_t large_rewrite_max = std::min(room, log.closed_bytes) / 2;
   // Rewriting the records of the other groups would only use up the last space.
-  for (const ShardId shard : context_.log.GroupsPinningClosed()) {
-    // A failed replica keeps all its entries, and a rewrite takes space before it frees any. Small
-    // rewrites run together, because all replicas may have failed. Large ones take turns.
-    const auto kept = failed_.contains(shard) ? context_.log.Recall(shard) : std::nullopt;
-    if (!kept.has_value() || context_.TakeRoomToRewrite(kept->entry_bytes)) {
-      ShrinkLogOf(shard);
-    } else if (kept->entry_bytes <= large_rewrite_max && !std::exchange(in_large_rewrite_, true)) {
-      context_.log.Rewrite(shard, lifetime_.Guard([this] { in_large_rewrite_ = false; }));
-    }
+  const std::vector<ShardId> pinning = context_.log.GroupsPinningClosed();
+  RewriteFailed(pinning, log.closed_bytes);
+  for (const ShardId shard : pinning) {
+    if (!failed_.contains(shard)) ShrinkLogOf(shard);
+  }
+}
+
+// A failed replica cannot flush, so all its entries must be written again. The log releases its
+// segments in order, so only the failed replicas at the front of `pinning` can free any.
+void ReplicaTable::RewriteFailed(const std::vector<ShardId>& pinning, uint64_t closed_bytes) {
+  if (failed_rewrites_ > 0) return;
+  storage::Log& log = context_.log;
+  const uint64_t room = RoomForRewrites(context_.options, context_.node.free_disk_bytes);
+  uint64_t written = 0;
+  size_t count = 0;
+  for (size_t i = 0; i < pinning.size() && failed_.contains(pinning[i]); ++i) {
+    if (const auto kept = log.Recall(pinning[i])) written += kept->entry_bytes;
+    const uint64_t freed = i + 1 < pinning.size() ? log.BytesBefore(pinning[i + 1]) : closed_bytes;
+    // The rewrites take space before they free any, and must leave room for flushes. Unless they
+    // free much more than they take, the next round would only write the same entries again.
+    if (written <= std::min(room, freed) / 2) count = i + 1;
+  }
+  failed_rewrites_ = count;
+  for (size_t i = 0; i < count; ++i) {
+    log.Rewrite(pinning[i], lifetime_.Guard([this] { --failed_rewrites_; }));
   }
 }
 

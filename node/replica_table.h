@@ -87,6 +87,7 @@ class ReplicaTable {
   void CreateEmpty(ShardId shard, ReplicaId replica);
   void Failed(ShardId shard, FailedReplica failed);
   void RemoveStates(ShardId shard, const std::vector<Generation>& generations);
+  void RewriteFailed(const std::vector<ShardId>& pinning, uint64_t closed_bytes);
   bool WasRemoved(ShardId shard, ReplicaId replica) const;
   bool MayBecome(ShardId shard, ReplicaId replica) const;
   bool IsAwaitedFromParent(const MembershipAnswer& answer) const;
@@ -111,8 +112,8 @@ class ReplicaTable {
   std::map<ShardId, ReplicaId> lowest_allowed_;
   // The first replica of this process has had the data directory note that its log is in use.
   bool log_marked_ = false;
-  // Whether the log is rewriting the many entries of a failed replica for SaveLogSpace.
-  bool in_large_rewrite_ = false;
+  // How many rewrites of RewriteFailed are in progress.
+  size_t failed_rewrites_ = 0;
   size_t next_peer_asked_ = 0;  // by AskAboutReplicas
   Lifetime lifetime_;
 };

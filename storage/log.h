@@ -205,6 +205,8 @@ class Log {
   virtual std::vector<ShardId> GroupsPinningOldest() const = 0;
   // The same for a budget of zero: for all segments but the newest.
   virtual std::vector<ShardId> GroupsPinningClosed() const = 0;
+  // The size of the segments before the group's oldest live record. The group must have one.
+  virtual uint64_t BytesBefore(ShardId group) const = 0;
   // Writes the group's live records again as one atomic record, so that old segments can be freed.
   // It holds the entries in memory meanwhile, so use it for groups with few of them. `durable` also
   // runs if there was nothing to rewrite, or if the entries were too large or unreadable. In the

@@ -286,6 +286,15 @@ std::vector<ShardId> GroupCommitLog::GroupsPinningBeyond(uint64_t budget_bytes) 
   return groups;
 }
 
+uint64_t GroupCommitLog::BytesBefore(ShardId group) const {
+  const SegmentNumber needed = segments_.FirstNeeded(groups_.at(group).OldestLsn());
+  uint64_t bytes = 0;
+  for (const Segment& segment : segments_.segments()) {
+    if (segment.number < needed) bytes += segment.file_bytes;
+  }
+  return bytes;
+}
+
 void GroupCommitLog::Rewrite(ShardId group, Task durable) {
   const auto found = groups_.find(group);
   if (writer_.stopped()) return;

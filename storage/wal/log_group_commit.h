@@ -35,6 +35,7 @@ class GroupCommitLog : public Log {
     return GroupsPinningBeyond(options_.budget_bytes);
   }
   std::vector<ShardId> GroupsPinningClosed() const override { return GroupsPinningBeyond(0); }
+  uint64_t BytesBefore(ShardId group) const override;
   void Rewrite(ShardId group, Task durable) override;
   void BeginIndexRecords() override { writes_index_records_ = true; }
   void Close(Task done) override { writer_.Close(std::move(done)); }

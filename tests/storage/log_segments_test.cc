@@ -427,6 +427,8 @@ TEST_F(LogSegmentsTest, IdleGroupsThatPinTheOldestSegmentsAreNamedWorstFirst) {
   LetMarkersPass();
   ASSERT_GT(rig_.log().Status().bytes, rig_.options().budget_bytes);
   EXPECT_EQ(rig_.log().GroupsPinningOldest(), (std::vector<ShardId>{kOtherGroup, ShardId(3)}));
+  EXPECT_EQ(rig_.log().BytesBefore(kOtherGroup), 0u);
+  EXPECT_EQ(rig_.log().BytesBefore(kGroup), rig_.log().Status().closed_bytes);
 }
 
 // One bad sector is survived, and so is the next one: but not for ever in the same place.

@@ -296,6 +296,36 @@ def test_a_replica_that_failed_to_open_does_not_keep_the_log_on_a_full_disk(
         cluster.stop()
 
 
+def newest_segment(node: Node) -> str:
+    return max(file.name for file in node.data.glob("log/segment-*"))
+
+
+@as_root
+def test_the_entries_of_several_failed_replicas_are_not_rewritten_for_ever(
+        make_cluster: Callable[..., GrpcCluster], tmp_path: pathlib.Path) -> None:
+    with small_disk(tmp_path / "disk", 260) as disk:
+        cluster = make_cluster(1, folder=disk)
+        node = cluster.nodes[0]
+        node.log = tmp_path / "node.log"
+        cluster.start()
+        *failing, healthy = list({shard_of(key(i)): i for i in range(100)}.values())[:5]
+        for i in failing * 14:
+            retry(lambda i=i: put(node, i))
+        node.kill()
+        for i in failing:
+            shutil.rmtree(node.data / "shards" / str(shard_of(key(i))))
+        node.start()
+        for _ in range(250):
+            retry(lambda: put(node, healthy))
+        (disk / "ballast").write_bytes(bytes(free_bytes(disk) - (50 << 20)))
+        wait_until(lambda: not node.is_ready(), "the disk is full")
+        seen: dict[str, float] = {}
+        # The node tries to shrink its log every two seconds.
+        wait_until(lambda: seen.setdefault(newest_segment(node), time.monotonic())
+                   < time.monotonic() - 7, "the log is at rest")
+        cluster.stop()
+
+
 @as_root
 @pytest.mark.parametrize("min_free_mib, free_mib", [(16, 0), (256, 136)])
 def test_a_split_is_refused_if_one_node_lacks_room(
