@@ -87,7 +87,7 @@ MetadataReport ClusterMetadata::MakeReport() const {
   if (context_.node.cluster_version >= kv::kVersionWithDiskReports) {
     report.disk = context_.node.disk_health.status().condition;
     // A copy that is under way may take more, but none is planned that would leave the disk full.
-    report.room_bytes = context_.options.BytesUntilFull(context_.node.free_disk_bytes);
+    report.room_bytes = context_.node.room_for_balancer_bytes;
   } else {
     // Every release keeps leaders and new replicas away from a full disk.
     report.disk_low |= context_.node.disk_health.is_hung();
@@ -169,7 +169,8 @@ ClusterReports ClusterMetadata::Reports(const kv::Metadata& metadata) const {
                          .directory_shard = std::nullopt,
                          .wall_now = context_.env.clock.WallNow(),
                          .connected_since = peers_.connected(),
-                         .metadata_replicas = OwnReplicasWanted()};
+                         .metadata_replicas = OwnReplicasWanted(),
+                         .has_unrecorded_steps = unrecorded_steps_ > 0};
   // A restarted node may report before this node has connected to it.
   for (const auto& [node, record] : metadata.nodes()) {
     if (node != context_.options.node) reports.connected_since.try_emplace(node, reports.now);

@@ -89,6 +89,8 @@ class ClusterMetadata {
   Sequence& preview_;
   // A plan is being made on `preview_`.
   bool previewing_ = false;
+  // How many steps that operators have requested wait for `keeper_`.
+  size_t unrecorded_steps_ = 0;
 };
 
 }  // namespace flotilla::node

@@ -3,6 +3,7 @@
 #include <memory>
 #include <utility>
 
+#include "base/status_macros.h"
 #include "node/api/errors.h"
 #include "node/cluster_metadata.h"
 #include "node/placement/plan_basis.h"
@@ -54,24 +55,25 @@ absl::StatusOr<std::vector<OperationStatus>> ClusterMetadata::Operations() const
 
 void ClusterMetadata::BeginOperation(
     const sharding::Step& step, absl::AnyInvocable<void(absl::StatusOr<kv::OperationId>)> done) {
-  if (keeper_.metadata() == nullptr || MetadataReplica() == nullptr) {
-    return done(NotTheDirectorysLeader());
-  }
-  const absl::StatusOr<kv::OperationRecord> asked =
-      balancer_.Asked(step, ReportsForBalancer(*keeper_.metadata()));
-  if (!asked.ok()) return done(asked.status());
+  if (keeper_.metadata() == nullptr) return done(NotTheDirectorysLeader());
   struct Begun {
     absl::AnyInvocable<void(absl::StatusOr<kv::OperationId>)> done;
     kv::OperationId id;
   };
   const auto begun = std::make_shared<Begun>(Begun{std::move(done), {}});
+  ++unrecorded_steps_;
   keeper_.Change(
-      [begun, asked = *asked, now = context_.env.clock.WallNow()](const kv::Metadata& metadata) {
-        absl::StatusOr<kv::MetadataChange> change = metadata.Begin(asked, now);
+      // The step is checked only in its turn, so that the steps requested before it count.
+      [this, begun, step](const kv::Metadata& metadata) -> absl::StatusOr<kv::MetadataChange> {
+        if (MetadataReplica() == nullptr) return NotTheDirectorysLeader();
+        const ClusterReports reports = ReportsForBalancer(metadata);
+        FLOTILLA_ASSIGN_OR_RETURN(const kv::OperationRecord asked, balancer_.Asked(step, reports));
+        absl::StatusOr<kv::MetadataChange> change = metadata.Begin(asked, reports.wall_now);
         if (change.ok()) begun->id = change->operations.back().id;
         return change;
       },
-      [begun](const absl::Status& status) {
+      [this, begun](const absl::Status& status) {
+        --unrecorded_steps_;
         begun->done(status.ok() ? absl::StatusOr<kv::OperationId>(begun->id) : status);
       });
 }

@@ -66,7 +66,12 @@ void DiskMonitor::OnSpaceChecked(absl::StatusOr<uint64_t> free_bytes) {
   }
   const uint64_t needed = reserve + unflushed - std::min(unflushed, reserve / 4);
   // Leaderships move when this changes. The margin keeps them from following every compacted file.
-  const bool low = *free_bytes < (state_.disk_low ? needed + reserve / 8 : needed);
+  const uint64_t needed_to_resume = needed + reserve / 8;
+  // New replicas bring writes. The log then keeps two segments even on a full disk, and gives each
+  // at most an eighth of the free space.
+  const uint64_t for_log = 2 * std::min(context_.options.log.segment_bytes, *free_bytes / 8);
+  state_.room_for_balancer_bytes = *free_bytes - std::min(*free_bytes, needed_to_resume + for_log);
+  const bool low = *free_bytes < (state_.disk_low ? needed_to_resume : needed);
   if (low == state_.disk_low) return;
   state_.disk_low = low;
   if (low) {

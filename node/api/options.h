@@ -135,10 +135,6 @@ struct NodeOptions {
 
   // The free space that new replicas, snapshots and splits must leave for existing replicas.
   uint64_t BytesThatCopiesLeaveFree() const { return disk_reserve_bytes / 2; }
-  // How much of the free space can be used before the node refuses writes.
-  uint64_t BytesUntilFull(uint64_t free_bytes) const {
-    return free_bytes > disk_reserve_bytes ? free_bytes - disk_reserve_bytes : 0;
-  }
 };
 
 }  // namespace flotilla::node

@@ -127,8 +127,9 @@ void Balancer::Tick(const ClusterReports& reports, uint32_t replicas) {
   NoteUnmeasured(reports, shards);
   NoteDivergent(shards, reports.now);
   EndSteps(reports, shards, replicas);
-  // Plan only when all ends are recorded, or the view would count an abandoned step as done.
-  if (options_.plans && !recording_ && news_.empty()) {
+  // Plan only when everything is recorded. Otherwise the view would count an abandoned step as
+  // done, or the room that a requested step takes as free.
+  if (options_.plans && !recording_ && news_.empty() && !reports.has_unrecorded_steps) {
     const sharding::ClusterView view = View(reports, shards, replicas);
     AdoptLearners(reports, shards, view);
     if (news_.empty()) BeginSteps(reports, shards, view);

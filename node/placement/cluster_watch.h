@@ -31,6 +31,8 @@ struct ClusterReports {
   std::map<NodeId, MonoTime> connected_since{};
   // How many replicas the metadata shard is to have.
   uint32_t metadata_replicas = kv::kMetadataReplicas;
+  // Whether an operator has requested a step that `metadata` does not show yet.
+  bool has_unrecorded_steps = false;
 };
 
 // All shards, the metadata shard's among them: what the metadata shard knows of each, with the

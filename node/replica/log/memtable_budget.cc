@@ -42,7 +42,7 @@ void ChooseDownTo(uint64_t limit, Size size, uint64_t spared_bytes, NodeId node,
 }
 
 uint64_t BudgetByDisk(const NodeOptions& options, uint64_t free_disk_bytes) {
-  return options.BytesUntilFull(free_disk_bytes) / 4;
+  return (free_disk_bytes - std::min(free_disk_bytes, options.disk_reserve_bytes)) / 4;
 }
 
 }  // namespace

@@ -55,6 +55,8 @@ struct HostState {
   uint32_t cluster_version = 1;
   // As of the last check.
   uint64_t free_disk_bytes = 0;
+  // The part of it that the balancer may plan to fill with copies of shards.
+  uint64_t room_for_balancer_bytes = 0;
   // Less than NodeOptions::disk_reserve_bytes is free.
   bool disk_low = false;
   // While it is, changes of expiry and moves within the log may write this many bytes between two

@@ -327,6 +327,31 @@ def test_the_entries_of_several_failed_replicas_are_not_rewritten_for_ever(
 
 
 @as_root
+def test_the_balancer_leaves_a_small_node_room_for_its_log(
+        program: pathlib.Path, make_cluster: Callable[..., GrpcCluster],
+        tmp_path: pathlib.Path) -> None:
+    cluster = make_cluster().start()
+    node = cluster.nodes[0]
+    for i in range(260):
+        retry(lambda i=i: put(node, i, os.urandom(500_000)))
+    small = cluster.add_node(4, cluster.nodes, ["--log.segment-size=64MiB"])
+    small.log = tmp_path / "small.log"
+
+    def is_balanced() -> bool:
+        plan = Shell(program, node, tmp_path).run("flotilla cluster plan || true").stdout
+        return small.has_logged("snapshot_installed") and "nothing to do" in plan
+
+    with small_disk(small.folder, 220):
+        small.start()
+        wait_until(is_balanced, "it has its replicas", pause=0.5)
+        # These fill the log, but add no data.
+        for i in range(100):
+            retry(lambda i=i: put(node, i))
+        assert small.is_ready() and not small.has_logged("disk_low")
+        cluster.stop()
+
+
+@as_root
 @pytest.mark.parametrize("min_free_mib, free_mib", [(16, 0), (256, 136)])
 def test_a_split_is_refused_if_one_node_lacks_room(
         program: pathlib.Path, make_cluster: Callable[..., GrpcCluster],

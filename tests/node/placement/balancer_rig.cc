@@ -92,7 +92,8 @@ ClusterReports BalancerRig::Reports(const kv::Metadata& metadata) const {
           .leading_since = leading_since_,
           .now = now_,
           .directory_shard = std::nullopt,
-          .wall_now = WallTime(now_.time_since_epoch())};
+          .wall_now = WallTime(now_.time_since_epoch()),
+          .has_unrecorded_steps = has_unrecorded_steps};
 }
 
 absl::StatusOr<PlanPreview> BalancerRig::Preview(const std::vector<DutyChange>& changes) const {

@@ -62,6 +62,7 @@ class BalancerRig {
   const std::map<ShardId, StepUnderWay>& under_way() const { return balancer_->under_way(); }
 
   bool hold_records = false;  // until FinishRecord
+  bool has_unrecorded_steps = false;
   uint32_t replicas = 3;
   bool lose_orders = false;
   bool fills = true;  // learners catch up

@@ -206,6 +206,34 @@ TEST(NodeBalancer, ANodeWithoutSpaceLeadsNothing) {
   EXPECT_TRUE(rig.RunUntil([&] { return LeadsEvenly(rig, 3, kShards); }, seconds(60)));
 }
 
+TEST(NodeBalancer, StepsThatAreRequestedAtOnceDoNotCountOnTheSameRoom) {
+  constexpr uint64_t kReserveBytes = 8 << 20;
+  constexpr uint64_t kShardBytes = 500'000;
+  NodeRig rig(4, 3, 3, [](NodeOptions& options) {
+    options.initial_shards = 2;
+    options.disk_reserve_bytes = kReserveBytes;
+  });
+  rig.StartAll();
+  ASSERT_TRUE(Registered(rig, 1, 3));
+  for (const std::string& key : {Lower(), Upper()}) {
+    ASSERT_TRUE(rig.Put(1, key, std::string(kShardBytes, 'v')).error.ok());
+  }
+  simulation::SimDisk& disk = rig.machine(3).disk();
+  int begun = 0;
+  // The disk grows until it has room for one of the splits.
+  for (uint64_t free = kReserveBytes; begun == 0; free += kShardBytes / 2) {
+    ASSERT_LT(free, 2 * kReserveBytes);
+    disk.SetCapacity(disk.UsedBytes() + free);
+    rig.world().RunFor(seconds(3));
+    Node& leader = *rig.node(rig.LeaderOf(kv::kMetadataShard));
+    const auto count = [&](const auto& operation) { begun += operation.ok() ? 1 : 0; };
+    leader.BeginOperation(sharding::SplitShard{ShardId(1), sharding::Slot{1}}, count);
+    leader.BeginOperation(sharding::SplitShard{ShardId(2), sharding::Slot{16383}}, count);
+    rig.world().RunFor(seconds(1));
+  }
+  EXPECT_EQ(begun, 1);
+}
+
 TEST(NodeBalancer, ADeadNodeIsReplacedAfterItsTime) {
   constexpr uint32_t kShards = 4;
   NodeRig rig(3, 4, 4, Balanced(kShards, seconds(20)));

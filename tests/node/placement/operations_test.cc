@@ -72,6 +72,17 @@ TEST(Operations, AMoveNeedsRoomOnItsTarget) {
   EXPECT_THAT(rig.Learners(), IsEmpty());
 }
 
+TEST(Operations, NothingIsPlannedUntilARequestedStepIsRecorded) {
+  BalancerRig rig;
+  rig.SetDuty(2, NodeDuty::kDrain);
+  rig.has_unrecorded_steps = true;
+  rig.Look();
+  EXPECT_THAT(rig.metadata().operations(), IsEmpty());
+  rig.has_unrecorded_steps = false;
+  rig.Look();
+  EXPECT_EQ(rig.metadata().operations().size(), 1u);
+}
+
 TEST(Operations, MovesTogetherTakeNoMoreRoomThanTheirTargetHas) {
   for (const int report_seconds : {1, 5}) {
     for (uint64_t room = 1; room <= 5; ++room) {
