@@ -18,14 +18,13 @@ FLOTILLA_LIMIT(uint64_t, kSegmentBytes, 1 << 20, 64 << 10);
 
 // DataDir::Open must be told the owner, and would format a directory that has none.
 absl::StatusOr<NodeId> OwnerOf(Disk& disk, const std::string& path) {
-  absl::StatusOr<Identity> identity;
+  absl::StatusOr<Identity> identity =
+      absl::InvalidArgumentError("it is not a data directory: IDENTITY is missing");
   for (const char* name : {"IDENTITY", "IDENTITY.copy"}) {
     const absl::StatusOr<std::string> bytes = ReadWholeFile(disk, JoinPath(path, name));
+    if (absl::IsNotFound(bytes.status())) continue;
     identity = bytes.ok() ? DecodeIdentity(*bytes) : bytes.status();
     if (!absl::IsDataLoss(identity.status())) break;
-  }
-  if (absl::IsNotFound(identity.status())) {
-    return absl::InvalidArgumentError("it is not a data directory: IDENTITY is missing");
   }
   FLOTILLA_RETURN_IF_ERROR(identity.status());
   if (identity->cluster.is_none()) {

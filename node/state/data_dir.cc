@@ -20,7 +20,7 @@ constexpr uint8_t kIdentityKind = 0x49;  // 'I'
 
 constexpr std::string_view kLockFile = "LOCK";
 constexpr std::string_view kIdentityFile = "IDENTITY";
-// A backup, so that the node survives a bad sector in IDENTITY. It is never older than IDENTITY.
+// A backup, so that the node survives the damage or loss of IDENTITY. It is never the older one.
 constexpr std::string_view kIdentityCopyFile = "IDENTITY.copy";
 // Exists in the log's directory while the node belongs to a cluster. It marks the directory as the
 // node's original log, even while the log is still empty.
@@ -42,7 +42,7 @@ absl::Status CheckEmpty(Disk& disk, const std::string& path) {
       continue;
     }
     return absl::FailedPreconditionError("data directory " + path + " holds " + name +
-                                         " but no IDENTITY: it does not belong to Flotilla");
+                                         " but no IDENTITY: it is another program's, or damaged");
   }
   return absl::OkStatus();
 }
@@ -68,7 +68,6 @@ absl::StatusOr<Identity> Format(Disk& disk, const std::string& path, NodeId node
   const std::string bytes = EncodeIdentity(identity);
   FLOTILLA_RETURN_IF_ERROR(ReplaceFileDurably(disk, JoinPath(path, kIdentityFile), bytes));
   FLOTILLA_RETURN_IF_ERROR(SyncOwnName(disk, path));
-  // The copy comes last here, because CheckEmpty refuses a copy without IDENTITY.
   FLOTILLA_RETURN_IF_ERROR(ReplaceFileDurably(disk, JoinPath(path, kIdentityCopyFile), bytes));
   return identity;
 }
@@ -106,7 +105,8 @@ absl::StatusOr<Identity> ReadEitherIdentity(Disk& disk, const std::string& path,
   const std::string file = JoinPath(path, kIdentityFile);
   const std::string copy_file = JoinPath(path, kIdentityCopyFile);
   absl::StatusOr<Identity> identity = ReadIdentity(disk, file, version);
-  if (!identity.ok() && !absl::IsDataLoss(identity.status())) return identity;
+  const bool is_missing = absl::IsNotFound(identity.status());
+  if (!identity.ok() && !is_missing && !absl::IsDataLoss(identity.status())) return identity;
   const absl::StatusOr<Identity> copy = ReadIdentity(disk, copy_file, version);
   if (identity.ok()) {
     const std::string bytes = EncodeIdentity(*identity);
@@ -116,6 +116,8 @@ absl::StatusOr<Identity> ReadEitherIdentity(Disk& disk, const std::string& path,
   } else if (copy.ok()) {
     ReplaceFileDurably(disk, file, EncodeIdentity(*copy)).IgnoreError();
     identity = copy;
+  } else if (is_missing) {
+    identity = Annotate(copy.status(), "IDENTITY is missing, and its copy is unusable");
   }
   return identity;
 }
@@ -159,8 +161,10 @@ absl::StatusOr<std::unique_ptr<DataDir>> DataDir::Open(Disk& disk, const std::st
   auto lock = disk.Lock(JoinPath(path, kLockFile));
   if (!lock.ok()) return Annotate(lock.status(), "cannot lock data directory " + path);
 
-  const std::string file = JoinPath(path, kIdentityFile);
-  FLOTILLA_ASSIGN_OR_RETURN(const bool exists, disk.Exists(file));
+  FLOTILLA_ASSIGN_OR_RETURN(bool exists, disk.Exists(JoinPath(path, kIdentityFile)));
+  if (!exists) {
+    FLOTILLA_ASSIGN_OR_RETURN(exists, disk.Exists(JoinPath(path, kIdentityCopyFile)));
+  }
   Identity identity;
   if (exists) {
     FLOTILLA_ASSIGN_OR_RETURN(identity, ReadEitherIdentity(disk, path, supported_version));

@@ -93,7 +93,21 @@ TEST_F(DataDirTest, ShardsWithoutAnIdentityAreNotFormattedOver) {
   ASSERT_TRUE(Open().ok());
   WriteFile("/data/n1/shards/1/1/rows", "precious");
   ASSERT_TRUE(disk_.Remove("/data/n1/IDENTITY").ok());
+  WriteFile("/data/n1/IDENTITY.copy", "rot");
+  EXPECT_EQ(Open().status().code(), absl::StatusCode::kDataLoss);
+  ASSERT_TRUE(disk_.Remove("/data/n1/IDENTITY.copy").ok());
   EXPECT_EQ(Open().status().code(), absl::StatusCode::kFailedPrecondition);
+}
+
+TEST_F(DataDirTest, AMissingIdentityIsRestoredFromItsCopy) {
+  const Incarnation incarnation = (*Open())->identity().incarnation;
+  for (const std::string file : {"/data/n1/IDENTITY", "/data/n1/IDENTITY.copy"}) {
+    ASSERT_TRUE(disk_.Remove(file).ok());
+    const auto dir = Open();
+    ASSERT_TRUE(dir.ok()) << dir.status();
+    EXPECT_EQ((*dir)->identity().incarnation, incarnation);
+    EXPECT_TRUE(*disk_.Exists(file));
+  }
 }
 
 TEST_F(DataDirTest, ADamagedIdentityIsRefused) {
