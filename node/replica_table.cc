@@ -253,8 +253,13 @@ void ReplicaTable::SaveLogSpace() {
   // Rewriting the records of the other groups would only use up the last space.
   const std::vector<ShardId> pinning = context_.log.GroupsPinningClosed();
   RewriteFailed(pinning, log.closed_bytes);
+  // This many bytes fit into the smallest segment, so they need not wait for room.
+  constexpr uint64_t kFewEntryBytes = 32 << 10;
   for (const ShardId shard : pinning) {
-    if (!failed_.contains(shard)) ShrinkLogOf(shard);
+    const auto kept = failed_.contains(shard) ? context_.log.Recall(shard) : std::nullopt;
+    if (!kept.has_value() || kept->entry_bytes <= kFewEntryBytes / failed_.size()) {
+      ShrinkLogOf(shard);
+    }
   }
 }
 
@@ -271,7 +276,7 @@ void ReplicaTable::RewriteFailed(const std::vector<ShardId>& pinning, uint64_t c
     const uint64_t freed = i + 1 < pinning.size() ? log.BytesBefore(pinning[i + 1]) : closed_bytes;
     // The rewrites take space before they free any, and must leave room for flushes. Unless they
     // free much more than they take, the next round would only write the same entries again.
-    if (written <= std::min(room, freed) / 2) count = i + 1;
+    if (written <= std::min(room / 4 * 3, freed / 2)) count = i + 1;
   }
   failed_rewrites_ = count;
   for (size_t i = 0; i < count; ++i) {

@@ -227,15 +227,23 @@ def test_the_log_draws_on_the_reserve_after_large_writes(
 
 
 @as_root
-@pytest.mark.parametrize("segment", [4, 64])
+@pytest.mark.parametrize("segment, has_failed_replica", [(4, False), (64, False), (64, True)])
 def test_a_log_that_deletes_have_filled_frees_itself(
-        make_cluster: Callable[..., GrpcCluster], tmp_path: pathlib.Path, segment: int) -> None:
+        make_cluster: Callable[..., GrpcCluster], tmp_path: pathlib.Path, segment: int,
+        has_failed_replica: bool) -> None:
     with small_disk(tmp_path / "disk", 400) as disk:
         cluster = make_cluster(1, ["--shards=2", "--min-free-space=128MiB",
                                    f"--log.segment-size={segment}MiB"], disk)
         node, (port,) = cluster.nodes[0], add_redis_ports(cluster)
         node.log = tmp_path / "node.log"
         cluster.start()
+        if has_failed_replica:
+            # The key is in shard 1, and the tag below in shard 2.
+            assert Wire(port)("set", "b", "v") == b"+OK\r\n"
+            node.kill()
+            shutil.rmtree(node.data / "shards" / "1")
+            node.start()
+            wait_until(lambda: node.log.read_text().count('"event":"started"') == 2, "it listens")
         wire, keys = Wire(port), [f"{{tag}}{i:04000}" for i in range(50)]
         wait_until(lambda: (node.data / "RESERVE").stat().st_size == 64 << 20, "it has a reserve")
         take_all_space(disk / "ballast")
@@ -303,13 +311,13 @@ def newest_segment(node: Node) -> str:
 @as_root
 def test_the_entries_of_several_failed_replicas_are_not_rewritten_for_ever(
         make_cluster: Callable[..., GrpcCluster], tmp_path: pathlib.Path) -> None:
-    with small_disk(tmp_path / "disk", 260) as disk:
+    with small_disk(tmp_path / "disk", 280) as disk:
         cluster = make_cluster(1, folder=disk)
         node = cluster.nodes[0]
         node.log = tmp_path / "node.log"
         cluster.start()
         *failing, healthy = list({shard_of(key(i)): i for i in range(100)}.values())[:5]
-        for i in failing * 14:
+        for i in failing * 22:
             retry(lambda i=i: put(node, i))
         node.kill()
         for i in failing:
