@@ -130,7 +130,8 @@ struct LogOptions {
   // The log reports a full disk if a new segment would leave less free space than this, or less
   // than half a segment.
   uint64_t keep_free_bytes = 0;
-  // If set, a new segment need leave only this much once the log has reported a full disk.
+  // If set, a new segment need leave only this much once the log has reported a full disk. Records
+  // that release more than twice their size may use all free space.
   std::optional<uint64_t> keep_free_bytes_when_full{};
   uint64_t max_batch_bytes = 16ull << 20;
   // LogStatus::overloaded is set while more bytes than this wait for the disk.

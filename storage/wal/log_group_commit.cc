@@ -66,6 +66,7 @@ GroupCommitLog::GroupCommitLog(const LogOptions& options, Disk& disk, Clock& clo
       last_damaged_(recovered.last_damaged),
       writer_(options, disk, clock, home, sequences, random, logger, recovered, segments_,
               {.first_needed = [this] { return FirstNeeded(); },
+               .releasable_bytes = [this] { return ReleasableBytes(); },
                .marker = [this] { OnMarker(); },
                .durable = [this] { OnDurable(); },
                .fatal = std::move(on_fatal)}),
@@ -175,6 +176,10 @@ SegmentNumber GroupCommitLog::FirstInUse(Lsn next_batch) const {
     if (!lsn.is_none()) oldest = std::min(oldest, lsn);
   }
   return segments_.FirstNeeded(oldest);
+}
+
+uint64_t GroupCommitLog::ReleasableBytes() const {
+  return segments_.empty() ? 0 : segments_.BytesBefore(FirstInUse(writer_.durable_lsn().next()));
 }
 
 // Releases segments only after a durable batch has declared them unneeded. Recovery then accepts
@@ -287,12 +292,7 @@ std::vector<ShardId> GroupCommitLog::GroupsPinningBeyond(uint64_t budget_bytes) 
 }
 
 uint64_t GroupCommitLog::BytesBefore(ShardId group) const {
-  const SegmentNumber needed = segments_.FirstNeeded(groups_.at(group).OldestLsn());
-  uint64_t bytes = 0;
-  for (const Segment& segment : segments_.segments()) {
-    if (segment.number < needed) bytes += segment.file_bytes;
-  }
-  return bytes;
+  return segments_.BytesBefore(segments_.FirstNeeded(groups_.at(group).OldestLsn()));
 }
 
 void GroupCommitLog::Rewrite(ShardId group, Task durable) {

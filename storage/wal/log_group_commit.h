@@ -66,6 +66,7 @@ class GroupCommitLog : public Log {
   SegmentNumber FirstNeeded();
   // The oldest segment that holds a live record, or else the newest.
   SegmentNumber FirstInUse(Lsn next_batch) const;
+  uint64_t ReleasableBytes() const;
   void ReleaseSegments();
 
   absl::StatusOr<std::vector<EntryRun>> Plan(ShardId id, LogIndex first, LogIndex last,

@@ -56,6 +56,15 @@ SegmentNumber SegmentMap::FirstNeeded(Lsn lsn) const {
   return needed == segments_.end() ? newest().number : needed->number;
 }
 
+uint64_t SegmentMap::BytesBefore(SegmentNumber number) const {
+  uint64_t bytes = 0;
+  for (const Segment& segment : segments_) {
+    if (segment.number >= number) break;
+    bytes += segment.file_bytes;
+  }
+  return bytes;
+}
+
 Segment& SegmentMap::Get(SegmentNumber number) {
   auto found = std::lower_bound(segments_.begin(), segments_.end(), number,
                                 [](const Segment& s, SegmentNumber n) { return s.number < n; });

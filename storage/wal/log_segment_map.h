@@ -49,6 +49,8 @@ class SegmentMap {
   // The oldest segment that holds `lsn` or something newer; the newest one if none does.
   // Precondition: not empty.
   SegmentNumber FirstNeeded(Lsn lsn) const;
+  // The total size of the segments that are older than `number`.
+  uint64_t BytesBefore(SegmentNumber number) const;
   // Precondition: it is in the map.
   Segment& Get(SegmentNumber number);
   // Keeps the file open for the next read of that segment, in place of the one kept for longest

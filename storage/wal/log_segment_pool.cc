@@ -135,6 +135,7 @@ std::optional<PreparedSegment> SegmentPool::Take(uint64_t bytes) {
   std::optional<PreparedSegment> taken = std::exchange(prepared_, std::nullopt);
   wanted_bytes_ = 0;
   is_first_ = false;
+  may_use_all_space_ = false;
   ++next_;
   return taken;
 }
@@ -158,9 +159,11 @@ void SegmentPool::StartPreparation() {
       is_first_ ? std::min(kFirstSegmentBytes, options_.segment_bytes) : options_.segment_bytes;
   job->bytes = std::max(wanted_bytes_, usual);
   job->least_bytes = std::max(wanted_bytes_, std::min(kLeastSegmentBytes, usual));
-  // Leave engines the space they need to compact. The first segment is exempt: the node needs it to
-  // run.
-  if (!is_first_) {
+  if (may_use_all_space_) {
+    job->bytes = job->least_bytes;
+  } else if (!is_first_) {
+    // Leave engines the space they need to compact. The first segment is exempt: the node needs it
+    // to run.
     const uint64_t keep = std::max(options_.segment_bytes / 2, options_.keep_free_bytes);
     // Releasing old segments takes a record, and so a segment. The log therefore reports a full
     // disk, which stops further writes, while it still has some room.

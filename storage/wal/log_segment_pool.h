@@ -54,6 +54,8 @@ class SegmentPool {
   // Makes sure that a segment will be ready, of at least `bytes`. Called again with more bytes, the
   // larger number counts.
   void Prepare(uint64_t bytes = 0);
+  // Lets the next segment ignore LogOptions::keep_free_bytes. It is then as small as possible.
+  void SetMayUseAllSpace(bool may) { may_use_all_space_ = may; }
   // Later segments are filled with zeros only if batches of this size gain from it.
   void ExpectBatchesOf(uint64_t bytes) { usual_batch_bytes_ = bytes; }
   // The prepared segment, when there is one of at least `bytes`.
@@ -97,6 +99,7 @@ class SegmentPool {
   uint64_t wanted_bytes_ = 0;  // at least
   uint64_t usual_batch_bytes_ = 0;
   bool is_first_ = true;  // none was taken yet
+  bool may_use_all_space_ = false;
   bool preparing_ = false;
   bool disk_full_ = false;
   bool failed_ = false;

@@ -95,6 +95,9 @@ bool LogWriter::MakeRoom(uint64_t batch_bytes) {
   const uint64_t needed = kLogBlockBytes + batch_bytes + kLogBlockBytes;
   std::optional<PreparedSegment> next = pool_.Take(needed);
   if (!next.has_value()) {
+    // Flushes may take the free space below the log's limit. The records that follow them must
+    // still be written, or the segments that they supersede would never be released.
+    pool_.SetMayUseAllSpace(pool_.disk_full() && events_.releasable_bytes() > 2 * queue_.bytes());
     pool_.Prepare(needed);
     return false;
   }

@@ -38,6 +38,8 @@ class LogWriter {
     // Given all records queued so far, the oldest segment that is needed. Asked when the only batch
     // in the queue is about to be written.
     absl::AnyInvocable<SegmentNumber()> first_needed;
+    // The size of the segments that can be released once all queued records are durable.
+    absl::AnyInvocable<uint64_t()> releasable_bytes;
     // Called before a marker, a batch that only vouches for earlier ones. The owner may add items
     // to it.
     absl::AnyInvocable<void()> marker;

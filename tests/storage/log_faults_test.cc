@@ -154,6 +154,24 @@ TEST_F(LogFaultsTest, AFullDiskIsLeftByCompactionToo) {
   EXPECT_TRUE(rig_.Append(kGroup, Append(index, index + 20)));
 }
 
+TEST_F(LogFaultsTest, OnlyRecordsThatReleaseSegmentsMayUseTheSpaceThatIsKeptFree) {
+  constexpr uint64_t kKeptFree = 1 << 20;
+  rig_.options().keep_free_bytes = kKeptFree;
+  Start();
+  uint64_t index = 1;
+  for (; index <= 30; ++index) ASSERT_TRUE(rig_.Append(kGroup, Append(index, index)));
+  rig_.disk().SetOptions({.capacity_bytes = rig_.disk().UsedBytes() + kKeptFree / 2});
+  while (rig_.Append(kGroup, Append(index, index))) ++index;
+  rig_.RunFor(std::chrono::seconds(5));
+  ASSERT_FALSE(rig_.acked(index));
+
+  const uint64_t bytes = rig_.log().Status().bytes;
+  rig_.Append(kGroup, Compact(index - 1));
+  rig_.RunFor(std::chrono::seconds(2));
+  EXPECT_TRUE(rig_.acked(index + 1));
+  EXPECT_LT(rig_.log().Status().bytes, bytes / 2);
+}
+
 TEST_F(LogFaultsTest, AFullDiskDoesNotKeepTheLogFromClosing) {
   Start();
   rig_.disk().SetOptions({.capacity_bytes = rig_.disk().UsedBytes()});
