@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/limit.h"
 #include "base/status_macros.h"
 #include "kv/metadata/metadata.h"
 #include "node/replica/log/memtable_budget.h"
@@ -254,7 +255,7 @@ void ReplicaTable::SaveLogSpace() {
   const std::vector<ShardId> pinning = context_.log.GroupsPinningClosed();
   RewriteFailed(pinning, log.closed_bytes);
   // This many bytes fit into the smallest segment, so they need not wait for room.
-  constexpr uint64_t kFewEntryBytes = 32 << 10;
+  FLOTILLA_LIMIT(uint64_t, kFewEntryBytes, 32 << 10, 4 << 10);
   for (const ShardId shard : pinning) {
     const auto kept = failed_.contains(shard) ? context_.log.Recall(shard) : std::nullopt;
     if (!kept.has_value() || kept->entry_bytes <= kFewEntryBytes / failed_.size()) {
