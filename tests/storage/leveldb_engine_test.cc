@@ -514,15 +514,20 @@ TEST(LevelDBEngineThreads, AMemtableThatFindsNoRoomWhileSpaceIsReclaimedStopsOnl
     disk.no_room_for_tables = false;
     const std::string dir = world->dir() + std::to_string(round);
     const auto engine = *source.Open(dir, "", /*create=*/true);
+    // One batch, because each small memtable costs several syncs.
+    const std::string value(2000, 'v');
+    WriteBatch rows;
+    for (int i = 0; i < 1000; ++i) rows.Put("k" + std::to_string(i), value);
+    ASSERT_EQ(engine->Write(rows, LogIndex(1)), absl::OkStatus());
     std::atomic<bool> failed = false;
     std::thread reclaimer([&] {
       while (!failed) engine->ReclaimSpace("");
     });
+    const std::string memtable(SmallLevelDBOptions().write_buffer_bytes, 'v');
     absl::Status written;
-    for (uint64_t i = 1; written.ok(); ++i) {
-      written =
-          engine->Write(Put("k" + std::to_string(i % 1000), std::string(2000, 'v')), LogIndex(i));
-      if (i == 2000) disk.no_room_for_tables = true;
+    for (uint64_t i = 2; written.ok(); ++i) {
+      written = engine->Write(Put("k" + std::to_string(i * 37 % 1000), memtable), LogIndex(i));
+      if (std::cmp_equal(i, 4 + round)) disk.no_room_for_tables = true;
     }
     EXPECT_TRUE(absl::IsUnavailable(written)) << written;
     failed = true;
