@@ -50,6 +50,12 @@ ReplicaStatus Replica::Status() const {
   status.shard_version = shared_.applied.descriptor.version;
   status.slot_range = shared_.applied.descriptor.slot_range;
   status.raft = shared_.core.Status();
+  if (shared_.phase.has_failed()) {
+    // The core stopped at the failure, so its view of the leadership is outdated.
+    status.raft.role = raft::Role::kFollower;
+    status.raft.leader = status.raft.transfer_target = {};
+    status.raft.peers.clear();
+  }
   status.is_behind = requests_.reads().IsBehind();
   status.engine_durable = trimmer_.durable().index;
   status.engine_bytes = shared_.engine_stats.bytes;

@@ -73,6 +73,10 @@ inline constexpr RegressionSeed kCoordinationRegressions[] = {
     {306, "the checker failed when a connection broke between two replies for the same commit"},
 };
 
+inline constexpr RegressionSeed kTransactionRegressions[] = {
+    {480, "a replica that had failed as the leader went on reporting that it led"},
+};
+
 inline constexpr RegressionSeed kStoreRegressions[] = {
     {1798702230916, "a watch waited for a lost renewal until its range had lapsed"},
     {1798690457933, "the healing missed a replica that a disk error stopped only afterwards"},

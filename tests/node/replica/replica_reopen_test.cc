@@ -63,6 +63,20 @@ TEST(ReplicaReopen, ServiceResumesAfterTwoEnginesFailed) {
   EXPECT_TRUE(AllInitialNodesVote(rig));
 }
 
+TEST(ReplicaReopen, ALeaderThatHasFailedForGoodReportsNoLeader) {
+  NodeRig rig(21);
+  rig.StartAll();
+  ASSERT_TRUE(rig.AwaitLeader());
+  const uint64_t leader = rig.LeaderOf();
+  rig.FailEngines(leader, absl::DataLossError("a table is damaged"));
+  (void)rig.Put(leader, "k", "v");
+  ASSERT_TRUE(rig.RunUntil([&] { return ReplicaOf(rig, leader).failed; }));
+  const raft::RaftStatus raft = ReplicaOf(rig, leader).raft;
+  EXPECT_EQ(raft.role, raft::Role::kFollower);
+  EXPECT_TRUE(raft.leader.node.is_none());
+  EXPECT_TRUE(raft.peers.empty());
+}
+
 TEST(ReplicaReopen, WhatAFailedEngineWasGivenIsAppliedOnce) {
   NodeRig rig(25, 1, 1, [](NodeOptions& options) { options.flush_log_entries = 10; });
   rig.StartAll();
