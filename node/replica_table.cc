@@ -235,6 +235,8 @@ void ReplicaTable::KeepMemoryBudgets() {
 }
 
 void ReplicaTable::ShrinkLogOf(ShardId shard) {
+  // On a full disk, RewriteFailed decides whether a failed replica's entries fit.
+  if (context_.node.disk_low && HasFailed(shard)) return;
   if (Replica* replica = Find(shard)) {
     replica->trimmer().ShrinkLog();
   } else {
@@ -254,35 +256,49 @@ void ReplicaTable::SaveLogSpace() {
   // Rewriting the records of the other groups would only use up the last space.
   const std::vector<ShardId> pinning = context_.log.GroupsPinningClosed();
   RewriteFailed(pinning, log.closed_bytes);
-  // This many bytes fit into the smallest segment, so they need not wait for room.
-  FLOTILLA_LIMIT(uint64_t, kFewEntryBytes, 32 << 10, 4 << 10);
-  for (const ShardId shard : pinning) {
-    const auto kept = failed_.contains(shard) ? context_.log.Recall(shard) : std::nullopt;
-    if (!kept.has_value() || kept->entry_bytes <= kFewEntryBytes / failed_.size()) {
-      ShrinkLogOf(shard);
-    }
-  }
+  for (const ShardId shard : pinning) ShrinkLogOf(shard);
 }
 
 // A failed replica cannot flush, so all its entries must be written again. The log releases its
 // segments in order, so only the failed replicas at the front of `pinning` can free any.
 void ReplicaTable::RewriteFailed(const std::vector<ShardId>& pinning, uint64_t closed_bytes) {
   if (failed_rewrites_ > 0) return;
+  // This many bytes fit into the smallest segment, so they need not wait for room.
+  FLOTILLA_LIMIT(uint64_t, kFewEntryBytes, 32 << 10, 4 << 10);
+  const size_t all_failed = failed_.size() + std::ranges::count_if(running_, [](const auto& each) {
+                              return each.second->HasFailed();
+                            });
   storage::Log& log = context_.log;
   const uint64_t room = RoomForRewrites(context_.options, context_.node.free_disk_bytes);
+  std::vector<ShardId> chosen;
+  bool is_at_front = true;
   uint64_t written = 0;
-  size_t count = 0;
-  for (size_t i = 0; i < pinning.size() && failed_.contains(pinning[i]); ++i) {
-    if (const auto kept = log.Recall(pinning[i])) written += kept->entry_bytes;
+  for (size_t i = 0; i < pinning.size(); ++i) {
+    if (!HasFailed(pinning[i])) {
+      is_at_front = false;
+      continue;
+    }
+    const std::optional<storage::RecalledGroup> kept = log.Recall(pinning[i]);
+    const uint64_t bytes = kept.has_value() ? kept->entry_bytes : 0;
+    written += bytes;
     const uint64_t freed = i + 1 < pinning.size() ? log.BytesBefore(pinning[i + 1]) : closed_bytes;
     // The rewrites take space before they free any, and must leave room for flushes. Unless they
     // free much more than they take, the next round would only write the same entries again.
-    if (written <= std::min(room / 4 * 3, freed / 2)) count = i + 1;
+    if (is_at_front && written <= std::min(room / 4 * 3, freed / 2)) {
+      chosen.assign(pinning.begin(), pinning.begin() + static_cast<std::ptrdiff_t>(i) + 1);
+    } else if (bytes <= kFewEntryBytes / all_failed) {
+      chosen.push_back(pinning[i]);
+    }
   }
-  failed_rewrites_ = count;
-  for (size_t i = 0; i < count; ++i) {
-    log.Rewrite(pinning[i], lifetime_.Guard([this] { --failed_rewrites_; }));
+  failed_rewrites_ = chosen.size();
+  for (const ShardId shard : chosen) {
+    log.Rewrite(shard, lifetime_.Guard([this] { --failed_rewrites_; }));
   }
+}
+
+bool ReplicaTable::HasFailed(ShardId shard) const {
+  const Replica* const replica = Find(shard);
+  return replica != nullptr ? replica->HasFailed() : failed_.contains(shard);
 }
 
 Replica* ReplicaTable::Find(ShardId shard) const {

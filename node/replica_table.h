@@ -87,6 +87,8 @@ class ReplicaTable {
   void CreateEmpty(ShardId shard, ReplicaId replica);
   void Failed(ShardId shard, FailedReplica failed);
   void RemoveStates(ShardId shard, const std::vector<Generation>& generations);
+  // Whether the shard's replica has failed, be it closed or still running.
+  bool HasFailed(ShardId shard) const;
   void RewriteFailed(const std::vector<ShardId>& pinning, uint64_t closed_bytes);
   bool WasRemoved(ShardId shard, ReplicaId replica) const;
   bool MayBecome(ShardId shard, ReplicaId replica) const;

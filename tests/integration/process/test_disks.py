@@ -1,5 +1,6 @@
 """Disks that are full or cannot be read."""
 
+import contextlib
 import os
 import pathlib
 import shutil
@@ -22,6 +23,7 @@ from shell import Shell
 from process.test_start import DATA_FOLDER, as_root, small_disk
 
 VALUE = b"v" * 500_000
+StartSmall = Callable[..., tuple[Node, pathlib.Path, int]]
 
 
 def key(i: int) -> bytes:
@@ -55,34 +57,46 @@ def is_refused(node: Node) -> bool:
     return False
 
 
+@pytest.fixture(name="start_small")
+def _start_small(make_cluster: Callable[..., GrpcCluster],
+                 tmp_path: pathlib.Path) -> Iterator[StartSmall]:
+    """Starts a single node on a disk of so many MiB. Returns it, the disk and its Redis port."""
+    with contextlib.ExitStack() as stack:
+        def start(size: int, *flags: str) -> tuple[Node, pathlib.Path, int]:
+            disk = stack.enter_context(small_disk(tmp_path / "disk", size))
+            cluster = make_cluster(1, flags, disk)
+            stack.callback(cluster.stop)
+            node, (port,) = cluster.nodes[0], add_redis_ports(cluster)
+            # Its messages must not be lost when the disk is full.
+            node.log = tmp_path / "node.log"
+            cluster.start()
+            return node, disk, port
+
+        yield start
+
+
 @as_root
-def test_a_disk_that_is_full_at_a_restart_is_left_by_deletes(
-        make_cluster: Callable[..., GrpcCluster], tmp_path: pathlib.Path) -> None:
-    with small_disk(tmp_path / "disk", 300) as disk:
-        node = make_cluster(1, ["--min-free-space=32MiB"], disk).nodes[0]
-        node.log = tmp_path / "node.log"  # what it says is not to fall victim to the disk
-        node.start()
-        wait_until(node.is_ready, "it is ready")
-        for i in range(200):
-            put(node, i)
-        wait_until(lambda: (node.data / "RESERVE").stat().st_size == 16 << 20, "it has a reserve")
-        for _ in range(3):
-            node.kill()
-            take_all_space(disk / "ballast")
-            assert os.statvfs(disk).f_bavail == 0
-            node.start()
-            for i in range(0, 200, 20):
-                assert get(node, i) == VALUE
-        # What it can spare by itself, of its log above all, others take as well.
-        wait_until(lambda: take_all_space(disk / "ballast") or is_refused(node), "it is full")
-        for i in range(190):
-            retry(lambda i=i: node.kv.Delete(api.kv.DeleteRequest(key=key(i)), timeout=10))
-        retry(lambda: put(node, 1000), seconds=120)
+def test_a_disk_that_is_full_at_a_restart_is_left_by_deletes(start_small: StartSmall) -> None:
+    node, disk, _ = start_small(300, "--min-free-space=32MiB")
+    for i in range(200):
+        put(node, i)
+    wait_until(lambda: (node.data / "RESERVE").stat().st_size == 16 << 20, "it has a reserve")
+    for _ in range(3):
         node.kill()
+        take_all_space(disk / "ballast")
+        assert os.statvfs(disk).f_bavail == 0
         node.start()
-        for i in (190, 199, 1000):
+        for i in range(0, 200, 20):
             assert get(node, i) == VALUE
-        node.kill()
+    # What it can spare by itself, of its log above all, others take as well.
+    wait_until(lambda: take_all_space(disk / "ballast") or is_refused(node), "it is full")
+    for i in range(190):
+        retry(lambda i=i: node.kv.Delete(api.kv.DeleteRequest(key=key(i)), timeout=10))
+    retry(lambda: put(node, 1000), seconds=120)
+    node.kill()
+    node.start()
+    for i in (190, 199, 1000):
+        assert get(node, i) == VALUE
 
 
 @pytest.fixture(name="full_cluster")
@@ -149,35 +163,30 @@ def free_bytes(disk: pathlib.Path) -> int:
 @as_root
 @pytest.mark.parametrize("add, remove", [("zadd", "zpopmin"), ("rpush", "lpop"), ("hset", "del")])
 def test_a_collection_that_is_larger_than_the_free_space_can_be_removed(
-        make_cluster: Callable[..., GrpcCluster], tmp_path: pathlib.Path, add: str,
-        remove: str) -> None:
+        start_small: StartSmall, add: str, remove: str) -> None:
     """The replies of the pops, or the tombstones of the fields, are as large as the collection."""
     # A sorted set stores its members twice.
-    with small_disk(tmp_path / "disk", 700 if add == "zadd" else 400) as disk:
-        # The log is too small to release any space, and the memtable could hold everything.
-        cluster = make_cluster(
-            1, ["--min-free-space=64MiB", "--log.budget=16MiB", "--engine.memtable=384MiB"], disk)
-        port = add_redis_ports(cluster)[0]
-        cluster.nodes[0].log = tmp_path / "node.log"
-        cluster.start()
-        wire = Wire(port)
-        pages = [[(b"%05d" % i + os.urandom(2000), i) for i in range(first, first + 100)]
-                 for first in range(0, 60_000, 100)]
+    size = 700 if add == "zadd" else 400
+    # The log is too small to release any space, and the memtable could hold everything.
+    _, disk, port = start_small(size, "--min-free-space=64MiB", "--log.budget=16MiB",
+                                "--engine.memtable=384MiB")
+    wire = Wire(port)
+    pages = [[(b"%05d" % i + os.urandom(2000), i) for i in range(first, first + 100)]
+             for first in range(0, 60_000, 100)]
+    for page in pages:
+        words = [word for pair in page for word in (pair[::-1] if add == "zadd" else pair)]
+        assert wire(add, "q", *words).startswith(b":")
+    with (disk / "ballast").open("wb", buffering=0) as ballast:
+        while free_bytes(disk) > 50 << 20:
+            ballast.write(bytes(1 << 20))
+    if remove == "del":
+        assert wire("del", "q") == b":1\r\n"
+    else:
         for page in pages:
-            words = [word for pair in page for word in (pair[::-1] if add == "zadd" else pair)]
-            assert wire(add, "q", *words).startswith(b":")
-        with (disk / "ballast").open("wb", buffering=0) as ballast:
-            while free_bytes(disk) > 50 << 20:
-                ballast.write(bytes(1 << 20))
-        if remove == "del":
-            assert wire("del", "q") == b":1\r\n"
-        else:
-            for page in pages:
-                popped = wire(remove, "q", 200 if remove == "lpop" else 100)
-                assert popped == encode(*(word for pair in page for word in pair))
-        wait_until(lambda: free_bytes(disk) > 150 << 20, "the space is back")
-        wait_until(lambda: wire("set", "q", "v", "nx") == b"+OK\r\n", "it takes writes")
-        cluster.stop()
+            popped = wire(remove, "q", 200 if remove == "lpop" else 100)
+            assert popped == encode(*(word for pair in page for word in pair))
+    wait_until(lambda: free_bytes(disk) > 150 << 20, "the space is back")
+    wait_until(lambda: wire("set", "q", "v", "nx") == b"+OK\r\n", "it takes writes")
 
 
 @as_root
@@ -187,97 +196,73 @@ def test_a_collection_that_is_larger_than_the_free_space_can_be_removed(
     pytest.param(185, 128, 64, 16, id="log below one segment"),
     pytest.param(80, 16, 4, 64, id="memtables above the minimum")])
 def test_deletes_make_room_on_a_disk_that_the_node_has_filled(
-        make_cluster: Callable[..., GrpcCluster], tmp_path: pathlib.Path, size: int, minimum: int,
-        segment: int, shards: int) -> None:
-    with small_disk(tmp_path / "disk", size) as disk:
-        cluster = make_cluster(1, [f"--min-free-space={minimum}MiB", f"--shards={shards}",
-                                   f"--log.segment-size={segment}MiB"], disk)
-        port = add_redis_ports(cluster)[0]
-        cluster.nodes[0].log = tmp_path / "node.log"
-        cluster.start()
-        wire = Wire(port)
-        count = 0
-        while (reply := wire("set", count, os.urandom(20_000))) == b"+OK\r\n":
-            count += 1
-        assert reply.startswith(b"-OOM") and count > 1000
-        for number in range(count):
-            wait_until(lambda number=number: wire("del", number) == b":1\r\n", "it takes a delete")
-        wait_until(lambda: wire("set", "k", "v") == b"+OK\r\n", "it takes writes")
-        cluster.stop()
+        start_small: StartSmall, size: int, minimum: int, segment: int, shards: int) -> None:
+    _, _, port = start_small(size, f"--min-free-space={minimum}MiB", f"--shards={shards}",
+                             f"--log.segment-size={segment}MiB")
+    wire = Wire(port)
+    count = 0
+    while (reply := wire("set", count, os.urandom(20_000))) == b"+OK\r\n":
+        count += 1
+    assert reply.startswith(b"-OOM") and count > 1000
+    for number in range(count):
+        wait_until(lambda number=number: wire("del", number) == b":1\r\n", "it takes a delete")
+    wait_until(lambda: wire("set", "k", "v") == b"+OK\r\n", "it takes writes")
 
 
 @as_root
-def test_the_log_draws_on_the_reserve_after_large_writes(
-        make_cluster: Callable[..., GrpcCluster], tmp_path: pathlib.Path) -> None:
-    with small_disk(tmp_path / "disk", 300) as disk:
-        cluster = make_cluster(1, folder=disk)
-        node = cluster.nodes[0]
-        node.log = tmp_path / "node.log"
-        cluster.start()
-        # These nearly fill the second segment.
-        while len(list(node.data.glob("log/segment-*"))) < 2:
-            put(node, 0)
-        for i in range(7):
-            put(node, i)
-        take_all_space(disk / "ballast")
-        for i in range(100):
-            node.kv.Delete(api.kv.DeleteRequest(key=key(i)), timeout=10)
-        assert not node.has_logged("log_disk_full")
-        cluster.stop()
+def test_the_log_draws_on_the_reserve_after_large_writes(start_small: StartSmall) -> None:
+    node, disk, _ = start_small(300)
+    # These nearly fill the second segment.
+    while len(list(node.data.glob("log/segment-*"))) < 2:
+        put(node, 0)
+    for i in range(7):
+        put(node, i)
+    take_all_space(disk / "ballast")
+    for i in range(100):
+        node.kv.Delete(api.kv.DeleteRequest(key=key(i)), timeout=10)
+    assert not node.has_logged("log_disk_full")
 
 
 @as_root
 @pytest.mark.parametrize("segment, has_failed_replica", [(4, False), (64, False), (64, True)])
 def test_a_log_that_deletes_have_filled_frees_itself(
-        make_cluster: Callable[..., GrpcCluster], tmp_path: pathlib.Path, segment: int,
-        has_failed_replica: bool) -> None:
-    with small_disk(tmp_path / "disk", 400) as disk:
-        cluster = make_cluster(1, ["--shards=2", "--min-free-space=128MiB",
-                                   f"--log.segment-size={segment}MiB"], disk)
-        node, (port,) = cluster.nodes[0], add_redis_ports(cluster)
-        node.log = tmp_path / "node.log"
-        cluster.start()
-        if has_failed_replica:
-            # The key is in shard 1, and the tag below in shard 2.
-            assert Wire(port)("set", "b", "v") == b"+OK\r\n"
-            node.kill()
-            shutil.rmtree(node.data / "shards" / "1")
-            node.start()
-            wait_until(lambda: node.log.read_text().count('"event":"started"') == 2, "it listens")
-        wire, keys = Wire(port), [f"{{tag}}{i:04000}" for i in range(50)]
-        wait_until(lambda: (node.data / "RESERVE").stat().st_size == 64 << 20, "it has a reserve")
-        take_all_space(disk / "ballast")
-        # Together, these are larger than the log and the reserve.
-        for _ in range(750):
-            wait_until(lambda: wire("del", *keys) == b":0\r\n", "it takes deletes")
-        cluster.stop()
+        start_small: StartSmall, segment: int, has_failed_replica: bool) -> None:
+    node, disk, port = start_small(400, "--shards=2", "--min-free-space=128MiB",
+                                   f"--log.segment-size={segment}MiB")
+    if has_failed_replica:
+        # The key is in shard 1, and the tag below in shard 2.
+        assert Wire(port)("set", "b", "v") == b"+OK\r\n"
+        node.kill()
+        shutil.rmtree(node.data / "shards" / "1")
+        node.start()
+        wait_until(lambda: node.log.read_text().count('"event":"started"') == 2, "it listens")
+    wire, keys = Wire(port), [f"{{tag}}{i:04000}" for i in range(50)]
+    wait_until(lambda: (node.data / "RESERVE").stat().st_size == 64 << 20, "it has a reserve")
+    take_all_space(disk / "ballast")
+    # Together, these are larger than the log and the reserve.
+    for _ in range(750):
+        wait_until(lambda: wire("del", *keys) == b":0\r\n", "it takes deletes")
 
 
 @as_root
 def test_deletes_on_a_full_disk_do_not_disturb_a_backup(
-        program: pathlib.Path, make_cluster: Callable[..., GrpcCluster],
-        tmp_path: pathlib.Path) -> None:
-    with small_disk(tmp_path / "disk", 300) as disk:
-        cluster = make_cluster(1, ["--shards=1", "--min-free-space=32MiB", "--log.budget=16MiB",
-                                   "--log.flush-after=8MiB"], disk)
-        node = cluster.nodes[0]
-        node.log = tmp_path / "node.log"
-        cluster.start()
-        for i in range(200):
-            retry(lambda i=i: put(node, i))
-        with subprocess.Popen([program.with_name("flotilla"), "--endpoints", node.client, "backup",
-                               "create", "-"], stdout=subprocess.PIPE) as backup:
-            assert backup.stdout and backup.stdout.read(2 << 20)
-            take_all_space(disk / "ballast")
-            for i in range(0, 200, 2):
-                node.kv.Delete(api.kv.DeleteRequest(key=key(i)), timeout=10)
-            # A slow reader makes the backup last for two of the node's searches for garbage.
-            while backup.stdout.read(1 << 20):
-                assert not node.has_logged("replica_failed")
-                time.sleep(0.12)
-        assert backup.returncode == 0
-        retry(lambda: put(node, 1000), seconds=120)
-        cluster.stop()
+        program: pathlib.Path, start_small: StartSmall) -> None:
+    node, disk, _ = start_small(300, "--shards=1", "--min-free-space=32MiB", "--log.budget=16MiB",
+                                "--log.flush-after=8MiB")
+    for i in range(200):
+        retry(lambda i=i: put(node, i))
+    with subprocess.Popen([program.with_name("flotilla"), "--endpoints", node.client, "backup",
+                           "create", "-"], stdout=subprocess.PIPE) as backup:
+        assert backup.stdout and backup.stdout.read(2 << 20)
+        take_all_space(disk / "ballast")
+        for i in range(0, 200, 2):
+            node.kv.Delete(api.kv.DeleteRequest(key=key(i)), timeout=10)
+        # A slow reader makes the backup last for two of the node's searches for garbage.
+        while backup.stdout.read(1 << 20):
+            assert not node.has_logged("replica_failed")
+            time.sleep(0.12)
+    assert backup.returncode == 0
+    retry(lambda: put(node, 1000), seconds=120)
 
 
 @as_root
@@ -286,52 +271,67 @@ def test_deletes_on_a_full_disk_do_not_disturb_a_backup(
     (220, [], 28, 250),
 ], ids=["no_entries", "many_entries"])
 def test_a_replica_that_failed_to_open_does_not_keep_the_log_on_a_full_disk(
-        make_cluster: Callable[..., GrpcCluster], tmp_path: pathlib.Path, disk_mib: int,
-        flags: list[str], entries: int, puts: int) -> None:
-    with small_disk(tmp_path / "disk", disk_mib) as disk:
-        cluster = make_cluster(1, flags, disk)
-        node = cluster.nodes[0]
-        node.log = tmp_path / "node.log"
-        cluster.start()
-        for _ in range(entries):
-            retry(lambda: put(node, 1))
-        node.kill()
-        shutil.rmtree(node.data / "shards" / str(shard_of(key(1))))
-        node.start()
-        for _ in range(puts):
-            retry(lambda: put(node, 0))
-        assert node.has_logged("replica_failed") and node.has_logged("disk_low")
-        cluster.stop()
+        start_small: StartSmall, disk_mib: int, flags: list[str], entries: int, puts: int) -> None:
+    node, _, _ = start_small(disk_mib, *flags)
+    for _ in range(entries):
+        retry(lambda: put(node, 1))
+    node.kill()
+    shutil.rmtree(node.data / "shards" / str(shard_of(key(1))))
+    node.start()
+    for _ in range(puts):
+        retry(lambda: put(node, 0))
+    assert node.has_logged("replica_failed") and node.has_logged("disk_low")
 
 
-def newest_segment(node: Node) -> str:
-    return max(file.name for file in node.data.glob("log/segment-*"))
+def wait_until_log_rests(node: Node) -> None:
+    """A node with a full disk tries to shrink its log every two seconds."""
+    first_seen: dict[str, float] = {}
+
+    def rests() -> bool:
+        newest = max(file.name for file in node.data.glob("log/segment-*"))
+        return first_seen.setdefault(newest, time.monotonic()) < time.monotonic() - 7
+
+    wait_until(rests, "the log is at rest")
+    assert node.has_logged("disk_low")
 
 
 @as_root
+@pytest.mark.parametrize("segment", [4, 64])
 def test_the_entries_of_several_failed_replicas_are_not_rewritten_for_ever(
-        make_cluster: Callable[..., GrpcCluster], tmp_path: pathlib.Path) -> None:
-    with small_disk(tmp_path / "disk", 280) as disk:
-        cluster = make_cluster(1, folder=disk)
-        node = cluster.nodes[0]
-        node.log = tmp_path / "node.log"
-        cluster.start()
-        *failing, healthy = list({shard_of(key(i)): i for i in range(100)}.values())[:5]
-        for i in failing * 22:
-            retry(lambda i=i: put(node, i))
-        node.kill()
-        for i in failing:
-            shutil.rmtree(node.data / "shards" / str(shard_of(key(i))))
-        node.start()
-        for _ in range(250):
-            retry(lambda: put(node, healthy))
-        (disk / "ballast").write_bytes(bytes(free_bytes(disk) - (50 << 20)))
-        wait_until(lambda: not node.is_ready(), "the disk is full")
-        seen: dict[str, float] = {}
-        # The node tries to shrink its log every two seconds.
-        wait_until(lambda: seen.setdefault(newest_segment(node), time.monotonic())
-                   < time.monotonic() - 7, "the log is at rest")
-        cluster.stop()
+        start_small: StartSmall, segment: int) -> None:
+    node, disk, _ = start_small(280, f"--log.segment-size={segment}MiB")
+    *failing, healthy = list({shard_of(key(i)): i for i in range(100)}.values())[:5]
+    for i in failing * 22:
+        retry(lambda i=i: put(node, i))
+    node.kill()
+    for i in failing:
+        shutil.rmtree(node.data / "shards" / str(shard_of(key(i))))
+    node.start()
+    for _ in range(250):
+        retry(lambda: put(node, healthy))
+    (disk / "ballast").write_bytes(bytes(free_bytes(disk) - (50 << 20)))
+    wait_until_log_rests(node)
+
+
+@as_root
+def test_the_entries_of_a_replica_that_fails_on_a_read_are_not_rewritten_for_ever(
+        start_small: StartSmall) -> None:
+    """Such a replica stays open, unlike one that fails at the start."""
+    node, disk, _ = start_small(400, "--log.segment-size=64MiB")
+    damaged, *_, rewritten = (i for i in range(100) if shard_of(key(i)) == shard_of(key(1)))
+    put(node, damaged)
+    node.terminate()
+    node.start()
+    for _ in range(120):
+        retry(lambda: put(node, rewritten))
+    for table in node.data.glob(f"shards/{shard_of(key(1))}/*/*.ldb"):
+        table.write_bytes(bytes(table.stat().st_size))
+    with pytest.raises(grpc.RpcError):
+        node.kv.Get(api.kv.GetRequest(key=key(damaged)), timeout=1)
+    assert node.has_logged("replica_failed")
+    take_all_space(disk / "ballast")
+    wait_until_log_rests(node)
+    node.kv.Delete(api.kv.DeleteRequest(key=key(0)), timeout=10)
 
 
 @as_root
