@@ -16,32 +16,17 @@ FLOTILLA_LIMIT(uint64_t, kPageBytes, 8 << 20, 1);
 // A recovery writes one small batch, and the disk may be short of space.
 FLOTILLA_LIMIT(uint64_t, kSegmentBytes, 1 << 20, 64 << 10);
 
-// DataDir::Open must be told the owner, and would format a directory that has none.
-absl::StatusOr<NodeId> OwnerOf(Disk& disk, const std::string& path) {
-  absl::StatusOr<Identity> identity =
-      absl::InvalidArgumentError("it is not a data directory: IDENTITY is missing");
-  for (const char* name : {"IDENTITY", "IDENTITY.copy"}) {
-    const absl::StatusOr<std::string> bytes = ReadWholeFile(disk, JoinPath(path, name));
-    if (absl::IsNotFound(bytes.status())) continue;
-    identity = bytes.ok() ? DecodeIdentity(*bytes) : bytes.status();
-    if (!absl::IsDataLoss(identity.status())) break;
-  }
-  FLOTILLA_RETURN_IF_ERROR(identity.status());
-  if (identity->cluster.is_none()) {
-    return absl::InvalidArgumentError("its node has never joined a cluster");
-  }
-  return identity->node;
-}
-
 }  // namespace
 
 StoppedDir::StoppedDir(DirPlace place, std::unique_ptr<DataDir> data)
     : place_(std::move(place)), data_(std::move(data)) {}
 
 absl::StatusOr<std::unique_ptr<StoppedDir>> StoppedDir::Open(const DirPlace& place) {
-  FLOTILLA_ASSIGN_OR_RETURN(const NodeId node, OwnerOf(place.disk, place.path));
   FLOTILLA_ASSIGN_OR_RETURN(std::unique_ptr<DataDir> data,
-                            DataDir::Open(place.disk, place.path, node, place.random));
+                            DataDir::OpenExisting(place.disk, place.path));
+  if (data->identity().cluster.is_none()) {
+    return absl::InvalidArgumentError("its node has never joined a cluster");
+  }
   FLOTILLA_RETURN_IF_ERROR(data->CheckLogIsThere());
   // A recovery that was killed at its last step looks finished, until a power cut undoes that step.
   FLOTILLA_RETURN_IF_ERROR(place.disk.SyncDir(place.path));

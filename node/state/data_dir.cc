@@ -41,8 +41,9 @@ absl::Status CheckEmpty(Disk& disk, const std::string& path) {
     if (name == kLockFile || name == std::string(kIdentityFile) + ".tmp" || name == "lost+found") {
       continue;
     }
-    return absl::FailedPreconditionError("data directory " + path + " holds " + name +
-                                         " but no IDENTITY: it is another program's, or damaged");
+    return absl::FailedPreconditionError(
+        "data directory " + path + " holds " + name +
+        " but no IDENTITY: it is damaged, or belongs to another program");
   }
   return absl::OkStatus();
 }
@@ -100,6 +101,11 @@ absl::StatusOr<Identity> ReadIdentity(Disk& disk, const std::string& file, uint3
   return DecodeIdentityUpTo(version, bytes);
 }
 
+absl::StatusOr<bool> HasEitherIdentity(Disk& disk, const std::string& path) {
+  FLOTILLA_ASSIGN_OR_RETURN(const bool exists, disk.Exists(JoinPath(path, kIdentityFile)));
+  return exists ? true : disk.Exists(JoinPath(path, kIdentityCopyFile));
+}
+
 // Restores either file from the other. A failed restore, such as on a full disk, is ignored.
 absl::StatusOr<Identity> ReadEitherIdentity(Disk& disk, const std::string& path, uint32_t version) {
   const std::string file = JoinPath(path, kIdentityFile);
@@ -120,6 +126,12 @@ absl::StatusOr<Identity> ReadEitherIdentity(Disk& disk, const std::string& path,
     identity = Annotate(copy.status(), "IDENTITY is missing, and its copy is unusable");
   }
   return identity;
+}
+
+absl::StatusOr<std::unique_ptr<FileLock>> LockDir(Disk& disk, const std::string& path) {
+  auto lock = disk.Lock(JoinPath(path, kLockFile));
+  if (!lock.ok()) return Annotate(lock.status(), "cannot lock data directory " + path);
+  return lock;
 }
 
 absl::Status LogIsGone(const std::string& path) {
@@ -158,13 +170,8 @@ absl::StatusOr<std::unique_ptr<DataDir>> DataDir::Open(Disk& disk, const std::st
                                                        NodeId node, Random& random,
                                                        uint32_t supported_version) {
   FLOTILLA_RETURN_IF_ERROR(Annotate(disk.CreateDir(path), "cannot create the data directory"));
-  auto lock = disk.Lock(JoinPath(path, kLockFile));
-  if (!lock.ok()) return Annotate(lock.status(), "cannot lock data directory " + path);
-
-  FLOTILLA_ASSIGN_OR_RETURN(bool exists, disk.Exists(JoinPath(path, kIdentityFile)));
-  if (!exists) {
-    FLOTILLA_ASSIGN_OR_RETURN(exists, disk.Exists(JoinPath(path, kIdentityCopyFile)));
-  }
+  FLOTILLA_ASSIGN_OR_RETURN(std::unique_ptr<FileLock> lock, LockDir(disk, path));
+  FLOTILLA_ASSIGN_OR_RETURN(const bool exists, HasEitherIdentity(disk, path));
   Identity identity;
   if (exists) {
     FLOTILLA_ASSIGN_OR_RETURN(identity, ReadEitherIdentity(disk, path, supported_version));
@@ -176,7 +183,17 @@ absl::StatusOr<std::unique_ptr<DataDir>> DataDir::Open(Disk& disk, const std::st
                                          ToString(identity.node) + ", not to node " +
                                          ToString(node));
   }
-  return std::unique_ptr<DataDir>(new DataDir(disk, path, *std::move(lock), std::move(identity)));
+  return std::unique_ptr<DataDir>(new DataDir(disk, path, std::move(lock), std::move(identity)));
+}
+
+absl::StatusOr<std::unique_ptr<DataDir>> DataDir::OpenExisting(Disk& disk,
+                                                               const std::string& path) {
+  FLOTILLA_ASSIGN_OR_RETURN(const bool exists, HasEitherIdentity(disk, path));
+  if (!exists) return absl::InvalidArgumentError("it is not a data directory: IDENTITY is missing");
+  FLOTILLA_ASSIGN_OR_RETURN(std::unique_ptr<FileLock> lock, LockDir(disk, path));
+  FLOTILLA_ASSIGN_OR_RETURN(Identity identity,
+                            ReadEitherIdentity(disk, path, kv::kNewestClusterVersion));
+  return std::unique_ptr<DataDir>(new DataDir(disk, path, std::move(lock), std::move(identity)));
 }
 
 absl::Status DataDir::SaveIdentity(Identity identity) {

@@ -1,9 +1,10 @@
 // The data directory and who it belongs to: its lock, the durable IDENTITY file, and where things
 // lie.
 //
-//   LOCK          held while a process uses the directory
-//   IDENTITY      format, node id, incarnation; once formed also cluster id, version and initial
-//   nodes log/          the write-ahead log shards/<shard>/<generation>/   one engine per replica
+//   LOCK                          held while a process uses the directory
+//   IDENTITY                      format, node id, incarnation; cluster id, version, initial nodes
+//   log/                          the write-ahead log
+//   shards/<shard>/<generation>/  one engine per replica
 #ifndef FLOTILLA_NODE_STATE_DATA_DIR_H_
 #define FLOTILLA_NODE_STATE_DATA_DIR_H_
 
@@ -46,6 +47,8 @@ class DataDir {
   static absl::StatusOr<std::unique_ptr<DataDir>> Open(
       Disk& disk, const std::string& path, NodeId node, Random& random,
       uint32_t supported_version = kv::kNewestClusterVersion);
+  // Opens any node's directory. Returns kInvalidArgument if `path` is not a data directory.
+  static absl::StatusOr<std::unique_ptr<DataDir>> OpenExisting(Disk& disk, const std::string& path);
 
   const Identity& identity() const { return identity_; }
   // Durable on return. Blocking: called when the node joins, and when the version rises.
