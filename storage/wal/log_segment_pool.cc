@@ -146,6 +146,16 @@ std::string SegmentPool::NewSparePath() {
   return JoinPath(options_.dir, SpareFileName(SegmentNumber(random_.Next())));
 }
 
+// Leaves the engines the space that they need to compact.
+uint64_t SegmentPool::BytesToKeepFree() const {
+  // The node cannot run without its first segment.
+  if (is_first_ || may_use_all_space_) return 0;
+  const uint64_t keep = std::max(options_.segment_bytes / 2, options_.keep_free_bytes);
+  // Releasing old segments takes a record, and so a segment. The log therefore reports a full disk,
+  // which stops further writes, while it still has some room.
+  return disk_full_ ? options_.keep_free_bytes_when_full.value_or(keep) : keep;
+}
+
 void SegmentPool::StartPreparation() {
   preparing_ = true;
   auto job = std::make_shared<Preparation>();
@@ -159,16 +169,8 @@ void SegmentPool::StartPreparation() {
       is_first_ ? std::min(kFirstSegmentBytes, options_.segment_bytes) : options_.segment_bytes;
   job->bytes = std::max(wanted_bytes_, usual);
   job->least_bytes = std::max(wanted_bytes_, std::min(kLeastSegmentBytes, usual));
-  if (may_use_all_space_) {
-    job->bytes = job->least_bytes;
-  } else if (!is_first_) {
-    // Leave engines the space they need to compact. The first segment is exempt: the node needs it
-    // to run.
-    const uint64_t keep = std::max(options_.segment_bytes / 2, options_.keep_free_bytes);
-    // Releasing old segments takes a record, and so a segment. The log therefore reports a full
-    // disk, which stops further writes, while it still has some room.
-    job->keep_free_bytes = disk_full_ ? options_.keep_free_bytes_when_full.value_or(keep) : keep;
-  }
+  if (may_use_all_space_) job->bytes = job->least_bytes;
+  job->keep_free_bytes = BytesToKeepFree();
   job->take_bytes = options_.segment_bytes;
   job->zero_fill = usual_batch_bytes_ < kLargeBatchBytes;
   job->dir = options_.dir;

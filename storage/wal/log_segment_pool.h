@@ -75,6 +75,7 @@ class SegmentPool {
   static void CarryOut(Disk& disk, Preparation& job);
   static void CarryOut(Disk& disk, const std::string& dir, Recycling& job);
   std::string NewSparePath();
+  uint64_t BytesToKeepFree() const;
   void StartPreparation();
   void FinishPreparation(Preparation& job);
   void RecycleNext();
