@@ -29,6 +29,7 @@ constexpr std::string_view kScrubMarks[] = {
     "log.divergence_undecidable", "log.scrub_finished", "log.shard_split",
     "log.snapshot_installed",     "scrub.alarm_stays",  "scrub.copies_repaired_one",
     "scrub.damage_copied",        "scrub.moved",        "scrub.outvoted",
+    "scrub.damaged_copy_moved",
 };
 
 // These keys are written once. Each is damaged at most once, so only copies have equal damage.
@@ -93,6 +94,7 @@ class DamageWorld {
   void DamageOn(NodeIndex node, Random& random);
   void DamageAny(Random& random);
   void Move(Random& random);
+  void ContinueMove(const node::ReplicaStatus& leader, NodeId from);
   void Split(Random& random);
   void HandOver(Random& random);
   void Heal();
@@ -103,8 +105,9 @@ class DamageWorld {
   void Inspect();
   std::optional<Settled> SettledShard(ShardId shard) const;
   std::string WhatAlarmsLack() const;
-  std::optional<Settled> AwaitUnanimousPass(ShardId shard);
+  std::optional<Settled> AwaitPass(ShardId shard);
   void ExpectRepair(ShardId shard);
+  void MoveDamagedCopy(ShardId shard);
 
   // Engines refer to it until the host is gone.
   RowDamage damage_;
@@ -182,6 +185,9 @@ RunResult DamageWorld::Run() {
   Await([this] { return WhatAlarmsLack(); });
   if (!run_.record.failed()) ExpectRepair(AnyShard(run_.random));
   Await([this] { return WhatAlarmsLack(); });
+  for (const sharding::ShardDescriptor& shard : std::vector(shards_.all())) {
+    if (!run_.record.failed()) MoveDamagedCopy(shard.shard);
+  }
   if (damage_.WasDamageCopied()) run_.record.Mark("scrub.damage_copied");
   // The processes end while all that they call still exists.
   for (const auto& machine : run_.host->machines()) machine->Kill();
@@ -287,7 +293,12 @@ void DamageWorld::Move(Random& random) {
   const bool in_repair = std::ranges::any_of(now.AllMembers(), [&](const raft::Member& member) {
     return outvoted_.contains({leader->shard, member.replica});
   });
-  if (in_repair || !now.returning.empty()) return;
+  if (!in_repair && now.returning.empty()) ContinueMove(*leader, random.Pick(now.voters).node);
+}
+
+// Adds a learner, or lets the learner replace the voter on `from`.
+void DamageWorld::ContinueMove(const node::ReplicaStatus& leader, NodeId from) {
+  const raft::Configuration& now = leader.raft.configuration;
   raft::ConfigurationChange change;
   if (now.learners.empty()) {
     for (NodeIndex node = 0; node < run_.host->size(); ++node) {
@@ -295,10 +306,10 @@ void DamageWorld::Move(Random& random) {
     }
   } else {
     change.add_voters = {now.learners.front().node};
-    change.remove = {random.Pick(now.voters).node};
+    change.remove = {from};
   }
-  run_.host->node(MachineOf(leader->raft.self.node))
-      ->ChangeMembership(leader->shard, change,
+  run_.host->node(MachineOf(leader.raft.self.node))
+      ->ChangeMembership(leader.shard, change,
                          [this, ends = !change.remove.empty()](const absl::Status& status) {
                            if (status.ok() && ends) run_.record.Mark("scrub.moved");
                          });
@@ -431,15 +442,14 @@ std::string DamageWorld::WhatAlarmsLack() const {
   return shards_.WhatSlotRangesLack();
 }
 
-// Returns none if the replicas differ instead. Of three passes that all members begin under one
-// leader, the first has ended, and the second has made its verdict durable.
-std::optional<DamageWorld::Settled> DamageWorld::AwaitUnanimousPass(ShardId shard) {
+// Returns none if the run has failed. Of three passes that all members begin under one leader, the
+// first has ended, and the second has made its verdict durable.
+std::optional<DamageWorld::Settled> DamageWorld::AwaitPass(ShardId shard) {
   std::optional<Settled> settled;
   std::pair<Term, std::vector<uint64_t>> watched;
   Await([&]() -> std::string {
     settled = SettledShard(shard);
     if (!settled.has_value()) return "liveness: shard " + ToString(shard) + " does not settle";
-    if (settled->Differs()) return "";
     const std::pair now(settled->leader.raft.term, settled->Ids());
     if (std::exchange(watched, now) != now) {
       for (State* state : settled->states) state->passes_begun = 0;
@@ -448,17 +458,15 @@ std::optional<DamageWorld::Settled> DamageWorld::AwaitUnanimousPass(ShardId shar
     if (std::ranges::all_of(settled->states, has_begun_three)) return "";
     return "scrub: the replicas of shard " + ToString(shard) + " are not compared";
   });
-  if (run_.record.failed()) return std::nullopt;
-  if (!settled->Differs()) return settled;
-  run_.record.Mark("scrub.alarm_stays");
-  return std::nullopt;
+  return run_.record.failed() ? std::nullopt : settled;
 }
 
 // After a pass in which all have agreed, the replicas are independent however they came to be.
 void DamageWorld::ExpectRepair(ShardId shard) {
   if (run_.options.node.supported_version < kv::kVersionWithCopyHistory) return;
-  const std::optional<Settled> before = AwaitUnanimousPass(shard);
+  const std::optional<Settled> before = AwaitPass(shard);
   if (!before.has_value()) return;
+  if (before->Differs()) return run_.record.Mark("scrub.alarm_stays");
   State* const victim = before->states[run_.random.Below(before->voters)];
   std::set<uint64_t> witnesses;
   bool were_copied = false;
@@ -481,6 +489,34 @@ void DamageWorld::ExpectRepair(ShardId shard) {
     if (were_copied) run_.record.Mark("scrub.copies_repaired_one");
     return "";
   });
+}
+
+// Replaces a damaged copy with a copy of itself, which must not count as a new witness either.
+void DamageWorld::MoveDamagedCopy(ShardId shard) {
+  std::optional<Settled> settled = SettledShard(shard);
+  if (!settled.has_value() || !settled->Differs()) return;
+  // A repair that is still due must come first.
+  settled = AwaitPass(shard);
+  if (!settled.has_value() || settled->states.size() > settled->voters) return;
+  const auto copy = std::ranges::find_if(settled->states, [](const State* state) {
+    return state->checkpoint != 0 && !state->Visible().empty();
+  });
+  if (copy == settled->states.end()) return;
+  const NodeId from = NodeOf((*copy)->node);
+  Await([&]() -> std::string {
+    if (const std::optional<Settled> now = SettledShard(shard)) {
+      const raft::RaftStatus& raft = now->leader.raft;
+      if (!HasMemberOn(raft.configuration.voters, from)) return "";
+      if (raft.self.node == from || !raft.configuration.learners.empty()) {
+        ContinueMove(now->leader, from);
+      } else {
+        run_.host->node(MachineOf(raft.self.node))
+            ->TransferLeadership(shard, from, [](const absl::Status&) {});
+      }
+    }
+    return "liveness: a replica of shard " + ToString(shard) + " does not move";
+  });
+  if (AwaitPass(shard).has_value()) run_.record.Mark("scrub.damaged_copy_moved");
 }
 
 }  // namespace
