@@ -89,7 +89,7 @@ class ClusterMetadata {
   Sequence& preview_;
   // A plan is being made on `preview_`.
   bool previewing_ = false;
-  // How many steps that operators have requested wait for `keeper_`.
+  // The number of manual steps that `keeper_` has not yet recorded.
   size_t unrecorded_steps_ = 0;
 };
 
