@@ -8,6 +8,7 @@
 #include "server/core/gateway/gateway.h"
 #include "server/core/grpc/cluster_service.h"
 #include "server/core/watch/watch_hub.h"
+#include "server/network/sockets/credentials.h"
 
 namespace flotilla::console::v1 {
 class NodeReport;
