@@ -22,11 +22,13 @@ StoppedDir::StoppedDir(DirPlace place, std::unique_ptr<DataDir> data)
     : place_(std::move(place)), data_(std::move(data)) {}
 
 absl::StatusOr<std::unique_ptr<StoppedDir>> StoppedDir::Open(const DirPlace& place) {
-  FLOTILLA_ASSIGN_OR_RETURN(std::unique_ptr<DataDir> data,
-                            DataDir::OpenExisting(place.disk, place.path));
-  if (data->identity().cluster.is_none()) {
+  // DataDir::Open must be told the owner, and would format a directory that has none.
+  FLOTILLA_ASSIGN_OR_RETURN(const Identity owner, DataDir::PeekIdentity(place.disk, place.path));
+  if (owner.cluster.is_none()) {
     return absl::InvalidArgumentError("its node has never joined a cluster");
   }
+  FLOTILLA_ASSIGN_OR_RETURN(std::unique_ptr<DataDir> data,
+                            DataDir::Open(place.disk, place.path, owner.node, place.random));
   FLOTILLA_RETURN_IF_ERROR(data->CheckLogIsThere());
   // A recovery that was killed at its last step looks finished, until a power cut undoes that step.
   FLOTILLA_RETURN_IF_ERROR(place.disk.SyncDir(place.path));

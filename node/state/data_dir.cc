@@ -106,8 +106,10 @@ absl::StatusOr<bool> HasEitherIdentity(Disk& disk, const std::string& path) {
   return exists ? true : disk.Exists(JoinPath(path, kIdentityCopyFile));
 }
 
-// Restores either file from the other. A failed restore, such as on a full disk, is ignored.
-absl::StatusOr<Identity> ReadEitherIdentity(Disk& disk, const std::string& path, uint32_t version) {
+// With `restore`, rewrites either file from the other. A failed write, such as on a full disk, is
+// ignored.
+absl::StatusOr<Identity> ReadEitherIdentity(Disk& disk, const std::string& path, uint32_t version,
+                                            bool restore) {
   const std::string file = JoinPath(path, kIdentityFile);
   const std::string copy_file = JoinPath(path, kIdentityCopyFile);
   absl::StatusOr<Identity> identity = ReadIdentity(disk, file, version);
@@ -116,22 +118,16 @@ absl::StatusOr<Identity> ReadEitherIdentity(Disk& disk, const std::string& path,
   const absl::StatusOr<Identity> copy = ReadIdentity(disk, copy_file, version);
   if (identity.ok()) {
     const std::string bytes = EncodeIdentity(*identity);
-    if (!copy.ok() || EncodeIdentity(*copy) != bytes) {
+    if (restore && (!copy.ok() || EncodeIdentity(*copy) != bytes)) {
       ReplaceFileDurably(disk, copy_file, bytes).IgnoreError();
     }
   } else if (copy.ok()) {
-    ReplaceFileDurably(disk, file, EncodeIdentity(*copy)).IgnoreError();
+    if (restore) ReplaceFileDurably(disk, file, EncodeIdentity(*copy)).IgnoreError();
     identity = copy;
   } else if (is_missing) {
     identity = Annotate(copy.status(), "IDENTITY is missing, and its copy is unusable");
   }
   return identity;
-}
-
-absl::StatusOr<std::unique_ptr<FileLock>> LockDir(Disk& disk, const std::string& path) {
-  auto lock = disk.Lock(JoinPath(path, kLockFile));
-  if (!lock.ok()) return Annotate(lock.status(), "cannot lock data directory " + path);
-  return lock;
 }
 
 absl::Status LogIsGone(const std::string& path) {
@@ -170,11 +166,14 @@ absl::StatusOr<std::unique_ptr<DataDir>> DataDir::Open(Disk& disk, const std::st
                                                        NodeId node, Random& random,
                                                        uint32_t supported_version) {
   FLOTILLA_RETURN_IF_ERROR(Annotate(disk.CreateDir(path), "cannot create the data directory"));
-  FLOTILLA_ASSIGN_OR_RETURN(std::unique_ptr<FileLock> lock, LockDir(disk, path));
+  auto lock = disk.Lock(JoinPath(path, kLockFile));
+  if (!lock.ok()) return Annotate(lock.status(), "cannot lock data directory " + path);
+
   FLOTILLA_ASSIGN_OR_RETURN(const bool exists, HasEitherIdentity(disk, path));
   Identity identity;
   if (exists) {
-    FLOTILLA_ASSIGN_OR_RETURN(identity, ReadEitherIdentity(disk, path, supported_version));
+    FLOTILLA_ASSIGN_OR_RETURN(identity,
+                              ReadEitherIdentity(disk, path, supported_version, /*restore=*/true));
   } else {
     FLOTILLA_ASSIGN_OR_RETURN(identity, Format(disk, path, node, random));
   }
@@ -183,17 +182,13 @@ absl::StatusOr<std::unique_ptr<DataDir>> DataDir::Open(Disk& disk, const std::st
                                          ToString(identity.node) + ", not to node " +
                                          ToString(node));
   }
-  return std::unique_ptr<DataDir>(new DataDir(disk, path, std::move(lock), std::move(identity)));
+  return std::unique_ptr<DataDir>(new DataDir(disk, path, *std::move(lock), std::move(identity)));
 }
 
-absl::StatusOr<std::unique_ptr<DataDir>> DataDir::OpenExisting(Disk& disk,
-                                                               const std::string& path) {
+absl::StatusOr<Identity> DataDir::PeekIdentity(Disk& disk, const std::string& path) {
   FLOTILLA_ASSIGN_OR_RETURN(const bool exists, HasEitherIdentity(disk, path));
   if (!exists) return absl::InvalidArgumentError("it is not a data directory: IDENTITY is missing");
-  FLOTILLA_ASSIGN_OR_RETURN(std::unique_ptr<FileLock> lock, LockDir(disk, path));
-  FLOTILLA_ASSIGN_OR_RETURN(Identity identity,
-                            ReadEitherIdentity(disk, path, kv::kNewestClusterVersion));
-  return std::unique_ptr<DataDir>(new DataDir(disk, path, std::move(lock), std::move(identity)));
+  return ReadEitherIdentity(disk, path, kv::kNewestClusterVersion, /*restore=*/false);
 }
 
 absl::Status DataDir::SaveIdentity(Identity identity) {

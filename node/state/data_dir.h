@@ -47,8 +47,9 @@ class DataDir {
   static absl::StatusOr<std::unique_ptr<DataDir>> Open(
       Disk& disk, const std::string& path, NodeId node, Random& random,
       uint32_t supported_version = kv::kNewestClusterVersion);
-  // Opens any node's directory. Returns kInvalidArgument if `path` is not a data directory.
-  static absl::StatusOr<std::unique_ptr<DataDir>> OpenExisting(Disk& disk, const std::string& path);
+  // Reads who a directory belongs to, and changes nothing. Returns kInvalidArgument if `path` is
+  // not a data directory.
+  static absl::StatusOr<Identity> PeekIdentity(Disk& disk, const std::string& path);
 
   const Identity& identity() const { return identity_; }
   // Durable on return. Blocking: called when the node joins, and when the version rises.

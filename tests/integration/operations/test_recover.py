@@ -283,3 +283,6 @@ def test_bad_input_is_refused_and_changes_nothing(
     assert os.listdir(tmp_path) == []
     (tmp_path / "text").write_text("this is no survey")
     assert "not a survey" in tool.refusal(tmp_path, "--surveys", tmp_path / "text", code=1)
+    (tmp_path / "IDENTITY").write_text("another program's")
+    assert "IDENTITY is damaged" in tool.refusal(tmp_path, code=1)
+    assert not (tmp_path / "LOCK").exists()
