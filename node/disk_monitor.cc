@@ -6,7 +6,6 @@
 
 #include "base/limit.h"
 #include "node/api/errors.h"
-#include "node/replica/log/memtable_budget.h"
 
 namespace flotilla::node {
 
@@ -56,7 +55,7 @@ void DiskMonitor::OnSpaceChecked(absl::StatusOr<uint64_t> free_bytes) {
   state_.free_disk_bytes = *free_bytes;
   const uint64_t reserve = context_.options.disk_reserve_bytes;
   // A check misses what the engines have yet to flush, so it hands out only a part of the room.
-  state_.rewrite_bytes_max = RoomForRewrites(context_.options, *free_bytes) / 8;
+  state_.rewrite_bytes_max = (*free_bytes - std::min(*free_bytes, reserve / 8 * 3)) / 8;
   context_.pacing.rewritten_bytes = 0;
   // The log frees nothing until the memtables are flushed. The reserve has room for only so much of
   // them, because deletes and compactions need the rest.

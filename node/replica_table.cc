@@ -269,7 +269,8 @@ void ReplicaTable::RewriteFailed(const std::vector<ShardId>& pinning, uint64_t c
                               return each.second->HasFailed();
                             });
   storage::Log& log = context_.log;
-  const uint64_t room = RoomForRewrites(context_.options, context_.node.free_disk_bytes);
+  // The rewrites take space before they free any. Only the rest is left for flushes meanwhile.
+  const uint64_t room = context_.node.free_disk_bytes / 4 * 3;
   std::vector<ShardId> chosen;
   bool is_at_front = true;
   uint64_t written = 0;
@@ -282,9 +283,8 @@ void ReplicaTable::RewriteFailed(const std::vector<ShardId>& pinning, uint64_t c
     const uint64_t bytes = kept.has_value() ? kept->entry_bytes : 0;
     written += bytes;
     const uint64_t freed = i + 1 < pinning.size() ? log.BytesBefore(pinning[i + 1]) : closed_bytes;
-    // The rewrites take space before they free any, and must leave room for flushes. Unless they
-    // free much more than they take, the next round would only write the same entries again.
-    if (is_at_front && written <= std::min(room / 4 * 3, freed / 2)) {
+    // Unless they free much more than they take, the next round would write the same entries again.
+    if (is_at_front && written <= std::min(room, freed / 2)) {
       chosen.assign(pinning.begin(), pinning.begin() + static_cast<std::ptrdiff_t>(i) + 1);
     } else if (bytes <= kFewEntryBytes / all_failed) {
       chosen.push_back(pinning[i]);

@@ -41,9 +41,6 @@ uint64_t UsableMemtableBudget(const NodeOptions& options, uint64_t free_disk_byt
 // NodeOptions::memtable_budget_bytes.
 std::optional<uint64_t> RoomOnTightDisk(const NodeOptions& options, uint64_t free_disk_bytes);
 
-// The free space in which a full disk may write values or log entries again.
-uint64_t RoomForRewrites(const NodeOptions& options, uint64_t free_disk_bytes);
-
 // Returns the shards to flush now, large ones first. Tiny memtables are spared, because tiny tables
 // multiply the work of compaction. Shards that are behind may take as much as the budget on top.
 std::vector<ShardId> ShardsToFlush(std::vector<Unflushed> shards, uint64_t budget_bytes,
