@@ -179,10 +179,10 @@ Error ReplicaFailed(const absl::Status& why) {
   const std::string message(StdView(why.message()));
   if (absl::IsDataLoss(why)) {
     return Make(absl::StatusCode::kDataLoss, Reason::kReplicaFailed,
-                "this node's replica of the shard is damaged and was stopped: " + message);
+                "a replica of the shard is damaged and was stopped: " + message);
   }
   Error error = Make(absl::StatusCode::kUnavailable, Reason::kReplicaFailed,
-                     "this node's replica of the shard cannot serve now: " + message);
+                     "a replica of the shard cannot serve now: " + message);
   error.retry_after = kRetryLater;
   return error;
 }

@@ -11,7 +11,7 @@ bool ReplicaShared::HasLeader() const {
 
 Route ReplicaShared::CurrentRoute() const {
   Route route{.shard = shard, .version = applied.descriptor.version};
-  route.leader = core.leader().node;
+  if (!phase.has_failed()) route.leader = core.leader().node;
   if (!route.leader.is_none()) route.leader_address = context.host.ClientAddressOf(route.leader);
   return route;
 }
