@@ -167,17 +167,27 @@ class HealthCheck {
     return replica.state != "silent" || FollowsLeader(replica.node_id, shard);
   }
 
+  bool HasFullDisk(uint64_t node) const {
+    const auto answer = answers_.find(node);
+    return answer != answers_.end() && answer->second->disk_full;
+  }
+
   void ExamineShard(const ShardStatus& shard) {
     uint64_t voters = 0;
     uint64_t live = 0;
+    // A voter on a full disk refuses snapshots, so it may be unable to stand in for another.
+    uint64_t reliable = 0;
     for (const ShardReplica& replica : shard.replicas) {
       if (!IsVoter(replica)) continue;
       ++voters;
-      if (IsLiveVoter(replica, shard)) ++live;
+      if (IsLiveVoter(replica, shard)) {
+        ++live;
+        if (!HasFullDisk(replica.node_id)) ++reliable;
+      }
       ExamineVoter(replica, shard);
     }
     const uint64_t majority = voters / 2 + 1;
-    Tolerate(live >= majority ? live - majority : 0);
+    Tolerate(reliable >= majority ? reliable - majority : 0);
     // A cluster keeps serving while its metadata shard is down.
     const bool serves = live >= majority && shard.leader_node_id != 0;
     if (!serves && shard.shard_id != 0) unavailable_ = true;

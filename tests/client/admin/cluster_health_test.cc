@@ -250,6 +250,12 @@ TEST_F(ClusterHealthTest, FullDisksAndNodesThatAreNotReadyAreNamed) {
                           "node 3 is not ready: it is waiting for its shards' leaders"));
 }
 
+TEST_F(ClusterHealthTest, AVoterOnAFullDiskCannotStandInForAnother) {
+  cluster_.nodes[1].disk_full = true;
+  EXPECT_THAT(Problems(), ElementsAre("the disk of node 2 is full"));
+  EXPECT_EQ(cluster_.health().failures_tolerated, 0u);
+}
+
 TEST_F(ClusterHealthTest, AHungDiskIsNamedAndItsVotersDoNotCount) {
   cluster_.nodes[1].disk_hung = true;
   cluster_.nodes[1].ready = false;
