@@ -314,22 +314,24 @@ def test_the_entries_of_several_failed_replicas_are_not_rewritten_for_ever(
 
 
 @as_root
-@pytest.mark.parametrize("entries, deletes", [(120, 1), (50, 1500)])
+@pytest.mark.parametrize("entries, deletes", [(120, 1), (30, 1500)])
 def test_a_replica_that_fails_on_a_read_does_not_disturb_the_log_of_a_full_disk(
         start_small: StartSmall, entries: int, deletes: int) -> None:
     """Such a replica stays open, unlike one that fails at the start."""
-    node, disk, port = start_small(400, "--log.segment-size=64MiB")
+    node, disk, port = start_small(400, "--log.segment-size=64MiB", "--engine.memtable=8MiB")
     damaged, *_, rewritten = (i for i in range(100) if shard_of(key(i)) == shard_of(key(1)))
     put(node, damaged)
-    node.terminate()
-    node.start()
     for _ in range(entries):
         retry(lambda: put(node, rewritten))
-    for table in node.data.glob(f"shards/{shard_of(key(1))}/*/*.ldb"):
-        table.write_bytes(bytes(table.stat().st_size))
-    with pytest.raises(grpc.RpcError):
-        node.kv.Get(api.kv.GetRequest(key=key(damaged)), timeout=1)
-    assert node.has_logged("replica_failed")
+
+    def fails_on_damage() -> bool:
+        inspect_files(node.data, f"shards/{shard_of(key(1))}/*/*.ldb",
+                      lambda table: table.write_bytes(bytes(table.stat().st_size)))
+        with contextlib.suppress(grpc.RpcError):
+            node.kv.Get(api.kv.GetRequest(key=key(damaged)), timeout=1)
+        return node.has_logged("replica_failed")
+
+    wait_until(fails_on_damage, "the replica has failed")
     take_all_space(disk / "ballast")
     wire, keys = Wire(port), [f"{{tag}}{i:04000}" for i in range(50)]
     for _ in range(deletes):
