@@ -3,6 +3,7 @@
 Clusters have three nodes, 16 shards and a balancer. A test that needs anything else asks for it.
 """
 
+import contextlib
 import pathlib
 
 import pytest
@@ -12,6 +13,7 @@ from chaos.clusters.grpc_cluster import GrpcCluster
 from chaos.clusters.node import Node
 from resp import Wire, add_redis_ports
 from shell import Shell
+from small_disks import small_disk
 
 
 def pytest_addoption(parser):
@@ -40,6 +42,23 @@ def make_cluster(program, tmp_path):
     yield make
     for cluster in clusters:
         cluster.stop()
+
+
+@pytest.fixture
+def start_small(make_cluster, tmp_path):
+    """Starts a single node on a disk of so many MiB. Returns it, the disk and its Redis port."""
+    with contextlib.ExitStack() as stack:
+        def start(size, *flags):
+            disk = stack.enter_context(small_disk(tmp_path / "disk", size))
+            cluster = make_cluster(1, flags, disk)
+            stack.callback(cluster.stop)
+            node, (port,) = cluster.nodes[0], add_redis_ports(cluster)
+            # Its messages must not be lost when the disk is full.
+            node.log = tmp_path / "node.log"
+            cluster.start()
+            return node, disk, port
+
+        yield start
 
 
 @pytest.fixture

@@ -2,10 +2,16 @@
 
 import contextlib
 import os
+import pathlib
 import subprocess
+from collections.abc import Callable
 
 import pytest
 
+from chaos.clusters.node import Node
+
+# The type of the fixture start_small.
+StartSmall = Callable[..., tuple[Node, pathlib.Path, int]]
 as_root = pytest.mark.skipif(os.geteuid() != 0, reason="mounting a small disk needs root")
 
 
