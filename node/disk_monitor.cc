@@ -54,6 +54,7 @@ void DiskMonitor::OnSpaceChecked(absl::StatusOr<uint64_t> free_bytes) {
   if (!free_bytes.ok()) return;
   state_.free_disk_bytes = *free_bytes;
   const uint64_t reserve = context_.options.disk_reserve_bytes;
+  // Rewrites stop at 3/8 of the reserve, because the engines, and so deletes, stop at a quarter.
   // A check misses what the engines have yet to flush, so it hands out only a part of the room.
   state_.rewrite_bytes_max = (*free_bytes - std::min(*free_bytes, reserve / 8 * 3)) / 8;
   context_.pacing.rewritten_bytes = 0;

@@ -269,7 +269,7 @@ void ReplicaTable::RewriteFailed(const std::vector<ShardId>& pinning, uint64_t c
                               return each.second->HasFailed();
                             });
   storage::Log& log = context_.log;
-  // The rewrites take space before they free any. Only the rest is left for flushes meanwhile.
+  // The rewrites take space before they free any, so a quarter is left for flushes.
   const uint64_t room = context_.node.free_disk_bytes / 4 * 3;
   std::vector<ShardId> chosen;
   bool is_at_front = true;

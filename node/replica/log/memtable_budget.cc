@@ -65,7 +65,6 @@ std::optional<uint64_t> RoomOnTightDisk(const NodeOptions& options, uint64_t fre
   return free_disk_bytes - std::min(free_disk_bytes, options.disk_reserve_bytes / 8);
 }
 
-// The engines stop at a quarter of the reserve, and deletes with them.
 std::vector<ShardId> ShardsToFlush(std::vector<Unflushed> shards, uint64_t budget_bytes,
                                    NodeId node) {
   const uint64_t base = std::min(budget_bytes, kBaseMemtableBytes);
