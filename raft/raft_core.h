@@ -243,6 +243,10 @@ class RaftCore {
   // Campaigns now, with PreVote as configured. For a fresh single group and for tests.
   void Campaign();
 
+  // Becomes a follower that knows no leader. The host calls this when it stops driving the core,
+  // whose view of the leadership would otherwise go stale.
+  void StepDown();
+
   // Reports that this request and all earlier ones are durable.
   void AppendDone(Ticket ticket);
 

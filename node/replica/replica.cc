@@ -162,7 +162,7 @@ void Replica::OnPeerConnected(NodeId node) {
 }
 
 absl::StatusOr<ScrubProgress> Replica::Scrub(LogIndex after) {
-  if (shared_.phase.has_failed() || !shared_.IsLeader()) return shared_.NotTheLeader();
+  if (!shared_.IsLeader()) return shared_.NotTheLeader();
   if (shared_.context.node.cluster_version < kv::kVersionWithScrubbing) {
     return absl::UnimplementedError(
         "a scrub needs cluster version 2: run flotilla cluster upgrade");
@@ -250,7 +250,8 @@ void Replica::Turn() {
 
 bool Replica::TakeOutputs() {
   bool has_news = false;
-  while (!shared_.phase.is_installing() && shared_.core.HasOutputs()) {
+  while (!shared_.phase.is_installing() && !shared_.phase.has_failed() &&
+         shared_.core.HasOutputs()) {
     raft::Outputs outputs = shared_.core.TakeOutputs();
     if (!outputs.data_loss.empty()) {
       // A restart must not make it a voter again.
@@ -431,6 +432,7 @@ void Replica::Fetch(const raft::FetchRequest& request, int attempt) {
 void Replica::Fail(const absl::Status& why) {
   if (shared_.phase.has_failed()) return;
   shared_.phase.Fail(why);
+  shared_.core.StepDown();
   context_.env.logger.Error(
       "replica_failed", {{"shard", shared_.shard}, {"error", std::string(StdView(why.message()))}});
   sender_.AbortAll();

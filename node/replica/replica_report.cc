@@ -50,12 +50,6 @@ ReplicaStatus Replica::Status() const {
   status.shard_version = shared_.applied.descriptor.version;
   status.slot_range = shared_.applied.descriptor.slot_range;
   status.raft = shared_.core.Status();
-  if (shared_.phase.has_failed()) {
-    // The core stopped at the failure, so its view of the leadership is outdated.
-    status.raft.role = raft::Role::kFollower;
-    status.raft.leader = status.raft.transfer_target = {};
-    status.raft.peers.clear();
-  }
   status.is_behind = requests_.reads().IsBehind();
   status.engine_durable = trimmer_.durable().index;
   status.engine_bytes = shared_.engine_stats.bytes;
@@ -64,7 +58,7 @@ ReplicaStatus Replica::Status() const {
   status.pending_reads = requests_.pending_reads();
   status.requests_per_second = requests_.per_second();
   status.failed = shared_.phase.has_failed();
-  status.divergent = !status.failed && scrubber_.ReportsDivergence();
+  status.divergent = scrubber_.ReportsDivergence();
   status.failure = std::string(StdView(failure().message()));
   status.leases = shared_.applied.expiry.leases;
   status.lease_lock_waiters = requests_.lease_locks().CountWaiters();
@@ -82,7 +76,7 @@ ReplicaStatus Replica::Status() const {
 }
 
 std::vector<ShardReport> Replica::Report() const {
-  if (shared_.phase.has_failed() || !IsLeader() || !shared_.applier.has_state()) return {};
+  if (!IsLeader() || !shared_.applier.has_state()) return {};
   const raft::RaftStatus status = shared_.core.Status();
   ShardReport report;
   report.claim.descriptor = shared_.applied.descriptor;

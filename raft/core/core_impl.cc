@@ -198,6 +198,11 @@ void RaftCore::Impl::Campaign() {
   StartCampaign(Candidate::Kind::kPreVote);
 }
 
+void RaftCore::Impl::StepDown() {
+  const Guarded guarded(*this);
+  BecomeFollower(Member());
+}
+
 void RaftCore::Impl::AppendDone(Ticket ticket) {
   const Guarded guarded(*this);
   state_.OnPersisted(ticket);

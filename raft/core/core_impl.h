@@ -41,6 +41,7 @@ class RaftCore::Impl {
   absl::Status TransferLeadership(NodeId target);
   void AnnounceCommit();
   void Campaign();
+  void StepDown();
   void AppendDone(Ticket ticket);
   void ApplyDone(LogIndex index);
   void EntriesFetched(std::vector<Entry> entries);

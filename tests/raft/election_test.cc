@@ -309,6 +309,17 @@ TEST_P(RaftElection, CampaignWhileLeader) {
   EXPECT_EQ(network.core(1).term(), term);
 }
 
+TEST_P(RaftElection, StepDownKeepsTheTermAndForgetsTheLeader) {
+  TestNetwork network(options_);
+  network.Start(1);
+  Campaign(network, 1);
+  const Term term = network.core(1).term();
+  network.core(1).StepDown();
+  EXPECT_EQ(network.core(1).role(), Role::kFollower);
+  EXPECT_EQ(network.core(1).leader(), Member());
+  EXPECT_EQ(network.core(1).term(), term);
+}
+
 TEST_P(RaftElection, PromotableIsWhoVotes) {
   // A learner, and a replica without any configuration, never campaign.
   CoreDriver learner({.self = 3, .voters = 2, .learners = 1, .options = options_});

@@ -90,7 +90,7 @@ void ReplicaMembership::TransferLeadership(NodeId target,
 }
 
 void ReplicaMembership::GiveUpLeadership() {
-  if (shared_.phase.has_failed() || !shared_.IsLeader() || IsHandingOver()) return;
+  if (!shared_.IsLeader() || IsHandingOver()) return;
   const raft::RaftStatus status = shared_.core.Status();
   const auto rank = [this](const raft::PeerProgress& peer) {
     return std::pair(HasFinishedSplit(peer, shared_.applied), peer.match);
@@ -207,7 +207,7 @@ bool ReplicaMembership::IsRemoved() const {
 }
 
 void ReplicaMembership::OnRepairRequest(const RepairRequest& request) {
-  if (shared_.phase.has_failed() || !shared_.IsLeader()) return;
+  if (!shared_.IsLeader()) return;
   const std::optional<MembershipAnswer> known = Of(request.failed);
   const bool removed = known.has_value() && known->incarnation.is_none();
   if (!removed) {

@@ -120,8 +120,7 @@ TxnContext ReplicaRequests::MakeTxnContext() {
           .metrics = context_.metrics,
           .router = context_.host,
           .parked = context_.pacing.lock_waiters,
-          .leader_term =
-              [this] { return shared_.phase.has_failed() ? Term() : CurrentLeaderTerm().term; },
+          .leader_term = [this] { return CurrentLeaderTerm().term; },
           .request_turn = [this] { shared_.RequestTurn(); },
           .propose = std::bind_front(&ReplicaWrites::Add, &writes_),
           .read_again = read_again,

@@ -6,12 +6,11 @@
 namespace flotilla::node {
 
 bool ReplicaShared::HasLeader() const {
-  return !phase.has_failed() && applier.has_state() && !core.leader().node.is_none();
+  return applier.has_state() && !core.leader().node.is_none();
 }
 
 Route ReplicaShared::CurrentRoute() const {
-  Route route{.shard = shard, .version = applied.descriptor.version};
-  if (!phase.has_failed()) route.leader = core.leader().node;
+  Route route{.shard = shard, .version = applied.descriptor.version, .leader = core.leader().node};
   if (!route.leader.is_none()) route.leader_address = context.host.ClientAddressOf(route.leader);
   return route;
 }
