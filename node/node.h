@@ -114,8 +114,8 @@ class Node : public PeerEvents {
   virtual void Stop(Duration limit, Task done) = 0;
 
   virtual NodeStatus Status() const = 0;
-  // The shard and the leader to which this node would route a key.
-  virtual Route RouteOf(std::string_view key) const = 0;
+  // The shard and the leader to which this node would route a slot.
+  virtual Route RouteOf(sharding::Slot slot) const = 0;
   // All shards that this node knows, for the shard maps of clients.
   virtual std::vector<std::pair<sharding::ShardDescriptor, Route>> ShardMap() const = 0;
   // Whether a linearizable read would be served here or by a reachable leader, for /readyz.

@@ -78,7 +78,7 @@ class NodeImpl final : public Node, public ClusterJoin::Listener {
   }
   void Stop(Duration limit, Task done) override;
   NodeStatus Status() const override;
-  Route RouteOf(std::string_view key) const override { return locator_->RouteOf(key); }
+  Route RouteOf(sharding::Slot slot) const override { return locator_->RouteOf(slot); }
   std::vector<std::pair<sharding::ShardDescriptor, Route>> ShardMap() const override {
     return locator_->ShardMap();
   }

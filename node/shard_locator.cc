@@ -51,11 +51,9 @@ Replica* ShardLocator::IfUsable(Replica* replica) const {
   return replica != nullptr && Bypasses(*replica) ? nullptr : replica;
 }
 
-Route ShardLocator::RouteOf(std::string_view key) const {
-  if (const Replica* replica = IfUsable(replicas_.Owning(sharding::SlotOf(key)))) {
-    return replica->CurrentRoute();
-  }
-  const sharding::MappedShard* const known = Mapped({}, key);
+Route ShardLocator::RouteOf(sharding::Slot slot) const {
+  if (const Replica* replica = IfUsable(replicas_.Owning(slot))) return replica->CurrentRoute();
+  const sharding::MappedShard* const known = reporter_.map().Find(slot);
   return known == nullptr ? Route() : RouteTo(*known);
 }
 

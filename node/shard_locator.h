@@ -22,7 +22,7 @@ class ShardLocator {
       : context_(context), replicas_(replicas), peers_(peers), reporter_(reporter) {}
 
   // See node.h.
-  Route RouteOf(std::string_view key) const;
+  Route RouteOf(sharding::Slot slot) const;
   std::vector<std::pair<sharding::ShardDescriptor, Route>> ShardMap() const;
 
   // These name the shard in `target` for a request without a key, if this node knows it. They

@@ -40,7 +40,7 @@ class DiskTroubleTest : public ::testing::Test {
   ReadReply GetFromShard(uint64_t id, const std::string& key) {
     ReadRequest request;
     request.context.deadline = rig_.machine(id).clock().Now() + seconds(10);
-    request.target.shard = rig_.node(id)->RouteOf(key).shard;
+    request.target.shard = rig_.node(id)->RouteOf(sharding::SlotOf(key)).shard;
     request.read.operation = kv::Get{.key = key};
     const auto reply = std::make_shared<std::optional<ReadReply>>();
     rig_.node(id)->Read(std::move(request), [reply](ReadReply got) { *reply = std::move(got); });
@@ -90,7 +90,7 @@ TEST_F(DiskTroubleTest, AHungDiskLeadsNothingBeforeTheUpgradeEither) {
 
 TEST_F(DiskTroubleTest, AReadThatWaitsForAHungDiskIsReturnedAndItsRetryIsServed) {
   Start();
-  const uint64_t leader = rig_.node(1)->RouteOf("k").leader.value();
+  const uint64_t leader = rig_.node(1)->RouteOf(sharding::SlotOf("k")).leader.value();
   const uint64_t follower = leader % 3 + 1;
   Hang(follower);
   ASSERT_TRUE(rig_.Put(leader, "k", "v").error.ok());

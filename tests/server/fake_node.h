@@ -100,7 +100,12 @@ class FakeNode : public node::Node {
   }
   void Stop(Duration, Task done) override { done(); }
   node::NodeStatus Status() const override { return status; }
-  node::Route RouteOf(std::string_view) const override { return {}; }
+  node::Route RouteOf(sharding::Slot slot) const override {
+    for (const auto& [descriptor, route] : shards) {
+      if (descriptor.slot_range.Contains(slot)) return route;
+    }
+    return {};
+  }
   std::vector<std::pair<sharding::ShardDescriptor, node::Route>> ShardMap() const override {
     return shards;
   }

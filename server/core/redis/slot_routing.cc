@@ -110,6 +110,9 @@ std::optional<Reply> Redirection(const Client& client, sharding::Slot slot, bool
   const Topology& topology = client.service.topology;
   const Master& master = topology.MasterOf(topology.RangeOf(slot));
   if (master.node == topology.self().node) return std::nullopt;
+  // The topology may be outdated. Two nodes would then redirect to each other until the client
+  // gives up, so the command is forwarded instead.
+  if (client.service.gateway.node().RouteOf(slot).leader != master.node) return std::nullopt;
   return Error(absl::StrCat("MOVED ", slot.value, " ", master.At(client.on_cluster_port).Text()));
 }
 

@@ -1,5 +1,6 @@
 """Where the Redis port goes beyond one Redis: slots, shards, limits and clocks."""
 
+import concurrent.futures
 import os
 import pathlib
 import re
@@ -121,6 +122,31 @@ def test_moved_follows_the_leader(make_cluster: Callable[..., GrpcCluster], prog
     for node, reply in (2, b"-MOVED 0 127.0.0.1:%d\r\n" % ports[1]), (1, b"$-1\r\n"):
         shell.run(f"flotilla shard transfer 1 {node}")
         wait_until(lambda: wire("get", "{06S}") == reply, "the node knows the leader")
+
+
+def test_moved_leads_to_no_loop_while_the_leader_changes(
+        make_cluster: Callable[..., GrpcCluster], program: pathlib.Path,
+        tmp_path: pathlib.Path) -> None:
+    cluster = make_cluster(flags=[*NO_BALANCER, "--redis.redirect"])
+    ports = add_redis_ports(cluster)
+    shell = Shell(program, cluster.start().nodes[0], tmp_path)
+    wires = {port: Wire(port) for port in ports}
+
+    def count_hops(port: int) -> int:
+        hops = 0
+        while hops < 16 and (reply := wires[port]("get", "{06S}")).startswith(b"-MOVED"):
+            hops, port = hops + 1, int(reply.rpartition(b":")[2])
+        return hops
+
+    most = 0
+    with concurrent.futures.ThreadPoolExecutor(1) as pool:
+        transfers = pool.submit(lambda: [shell.run(f"flotilla shard transfer 1 {node}")
+                                         for node in [2, 3, 1] * 3])
+        while not transfers.done():
+            most = max(most, *map(count_hops, wires))
+        transfers.result()
+    # Each hop reaches a later leader. redis-py gives up after 16 hops.
+    assert 1 <= most <= 10
 
 
 def test_a_command_beyond_the_limits_fails_alone(wire: Wire) -> None:

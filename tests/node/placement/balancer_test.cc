@@ -454,7 +454,7 @@ TEST(NodeBalancer, LeadersOfHotShardsChangePlaces) {
   ShardId other;
   for (int i = 0; hot.empty(); ++i) {
     const std::string key = "key" + std::to_string(i);
-    const ShardId shard = rig.node(1)->RouteOf(key).shard;
+    const ShardId shard = rig.node(1)->RouteOf(sharding::SlotOf(key)).shard;
     auto& led = keys[rig.LeaderOf(shard)];
     led.emplace(shard, key);
     if (led.size() < 2) continue;

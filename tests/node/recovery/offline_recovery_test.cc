@@ -347,14 +347,16 @@ TEST(OfflineRecovery, TheMetadataAcceptsAChildThatIsMadeOfAParentFromBeforeTheSp
   rig.node(rig.LeaderOf(parent))
       ->SplitShard(parent, {.child = child, .at = sharding::SlotOf(key), .shard_version = 1},
                    [](const absl::Status&) {});
-  ASSERT_TRUE(rig.RunUntil([&] { return rig.node(1)->RouteOf(key).shard == child; }));
+  ASSERT_TRUE(
+      rig.RunUntil([&] { return rig.node(1)->RouteOf(sharding::SlotOf(key)).shard == child; }));
   ASSERT_TRUE(rig.Put(1, key, "lost").error.ok());
   Wait(rig, seconds(1));
   PowerOffAll(rig, 5);
   ASSERT_TRUE(Tool(rig, {1, 5}).Apply().ok());
   StartAndAwait(rig, {1, 5});
-  ASSERT_TRUE(rig.RunUntil([&] { return rig.node(1)->RouteOf(key).leader == NodeId(5); }));
-  EXPECT_EQ(rig.node(1)->RouteOf(key).shard, child);
+  ASSERT_TRUE(rig.RunUntil(
+      [&] { return rig.node(1)->RouteOf(sharding::SlotOf(key)).leader == NodeId(5); }));
+  EXPECT_EQ(rig.node(1)->RouteOf(sharding::SlotOf(key)).shard, child);
   EXPECT_EQ(rig.Get(1, key), "old");
   EXPECT_EQ(rig.logged().Count("directory_report_refused"), 0);
 }

@@ -412,7 +412,8 @@ TEST(Membership, OnlyTheLeaderTakesMembershipChangesAndNamesItself) {
   ASSERT_TRUE(rig.AwaitLeader());
   const uint64_t leader = rig.LeaderOf();
   Node& follower = *rig.node(leader == 1 ? 2 : 1);
-  ASSERT_TRUE(rig.RunUntil([&] { return follower.RouteOf("key").leader == NodeId(leader); }));
+  ASSERT_TRUE(rig.RunUntil(
+      [&] { return follower.RouteOf(sharding::SlotOf("key")).leader == NodeId(leader); }));
   absl::Status answer;
   follower.ChangeMembership(ShardId(1), {.remove = {NodeId(leader)}},
                             [&](const absl::Status& status) { answer = status; });

@@ -75,6 +75,7 @@ TEST(ReplicaReopen, ALeaderThatHasFailedForGoodReportsNoLeader) {
   EXPECT_EQ(raft.role, raft::Role::kFollower);
   EXPECT_TRUE(raft.leader.node.is_none());
   EXPECT_TRUE(raft.peers.empty());
+  EXPECT_NE(rig.node(leader)->RouteOf(sharding::SlotOf("k")).leader, NodeId(leader));
 }
 
 TEST(ReplicaReopen, WhatAFailedEngineWasGivenIsAppliedOnce) {

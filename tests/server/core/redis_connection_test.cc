@@ -374,6 +374,17 @@ TEST_F(RedisConnectionTest, ReadOnlyHasNoEffectOnceTheSlotMapMayListReplicas) {
   EXPECT_FALSE(has_stale_reads(early, "")) << "the client may have kept its map";
 }
 
+// The former leader may already redirect to this node, and clients follow MOVED without a pause.
+TEST_F(RedisConnectionTest, ANewLeaderDoesNotRedirectToTheFormerOne) {
+  node_.status.metadata.nodes.push_back({.node = NodeId(2), .redis_address = "other:6173"});
+  node_.status.connected.push_back(NodeId(2));
+  node_.shards[0].second.leader = NodeId(2);
+  const Connection connection = Connect();
+  EXPECT_EQ(Ask(connection, "client redirect on\nget g\n"), "+OK\r\n-MOVED 7233 other:6173\r\n");
+  node_.shards[0].second.leader = NodeId(1);
+  EXPECT_EQ(Ask(connection, "get g\n"), Bulk(value_));
+}
+
 // Every commit meets a conflict unless it names a reservation.
 class RedisReservationTest : public RedisConnectionTest {
  protected:

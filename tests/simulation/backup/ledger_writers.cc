@@ -49,12 +49,13 @@ void LedgerWriters::Act(Writer& writer) {
   ActAfter(writer, std::chrono::milliseconds(runs ? 1'200 : 50));
   cluster_.Post(node, [this, &writer, node, command, turn = writer.turn](node::Node& asked) {
     const bool opens = !command.identity.session.has_value();
-    asked.Write({.context = cluster_.NewContext(node),
-                 .target = {.shard = opens ? asked.RouteOf(writer.key).shard : ShardId()},
-                 .command = MakeBytes(kv::EncodeCommand(command))},
-                [this, &writer, turn](const node::WriteReply& reply) {
-                  if (writer.turn == turn) OnReply(writer, reply);
-                });
+    asked.Write(
+        {.context = cluster_.NewContext(node),
+         .target = {.shard = opens ? asked.RouteOf(sharding::SlotOf(writer.key)).shard : ShardId()},
+         .command = MakeBytes(kv::EncodeCommand(command))},
+        [this, &writer, turn](const node::WriteReply& reply) {
+          if (writer.turn == turn) OnReply(writer, reply);
+        });
   });
 }
 

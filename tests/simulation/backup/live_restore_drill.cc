@@ -137,8 +137,10 @@ class LiveRestoreDrill final : private backup::KeyPort {
 
   std::optional<kv::SessionToken> OpenSessionFor(const std::string& key) {
     const NodeIndex node = target_.AnyNode();
-    const std::optional<ShardId> shard = target_.Call<ShardId>(
-        node, [key](node::Node& asked, const auto& done) { done(asked.RouteOf(key).shard); });
+    const std::optional<ShardId> shard =
+        target_.Call<ShardId>(node, [key](node::Node& asked, const auto& done) {
+          done(asked.RouteOf(sharding::SlotOf(key)).shard);
+        });
     if (!shard.has_value() || shard->is_none()) return std::nullopt;
     const node::WriteReply reply = target_.Write(node, {.operation = kv::OpenSession()}, *shard);
     if (!reply.error.ok()) return std::nullopt;

@@ -70,7 +70,7 @@ class WatchedNode final : public node::Node {
     node_->UpgradeCluster(mode, std::move(done));
   }
   node::NodeStatus Status() const override { return node_->Status(); }
-  node::Route RouteOf(std::string_view key) const override { return node_->RouteOf(key); }
+  node::Route RouteOf(sharding::Slot slot) const override { return node_->RouteOf(slot); }
   std::vector<std::pair<sharding::ShardDescriptor, node::Route>> ShardMap() const override {
     return node_->ShardMap();
   }
