@@ -106,28 +106,27 @@ absl::StatusOr<bool> HasEitherIdentity(Disk& disk, const std::string& path) {
   return exists ? true : disk.Exists(JoinPath(path, kIdentityCopyFile));
 }
 
-// With `restore`, rewrites either file from the other. A failed write, such as on a full disk, is
-// ignored.
-absl::StatusOr<Identity> ReadEitherIdentity(Disk& disk, const std::string& path, uint32_t version,
-                                            bool restore) {
-  const std::string file = JoinPath(path, kIdentityFile);
-  const std::string copy_file = JoinPath(path, kIdentityCopyFile);
-  absl::StatusOr<Identity> identity = ReadIdentity(disk, file, version);
+// Falls back to the copy if IDENTITY is missing or damaged.
+absl::StatusOr<Identity> ReadEitherIdentity(Disk& disk, const std::string& path, uint32_t version) {
+  absl::StatusOr<Identity> identity = ReadIdentity(disk, JoinPath(path, kIdentityFile), version);
   const bool is_missing = absl::IsNotFound(identity.status());
-  if (!identity.ok() && !is_missing && !absl::IsDataLoss(identity.status())) return identity;
-  const absl::StatusOr<Identity> copy = ReadIdentity(disk, copy_file, version);
-  if (identity.ok()) {
-    const std::string bytes = EncodeIdentity(*identity);
-    if (restore && (!copy.ok() || EncodeIdentity(*copy) != bytes)) {
-      ReplaceFileDurably(disk, copy_file, bytes).IgnoreError();
-    }
-  } else if (copy.ok()) {
-    if (restore) ReplaceFileDurably(disk, file, EncodeIdentity(*copy)).IgnoreError();
-    identity = copy;
-  } else if (is_missing) {
-    identity = Annotate(copy.status(), "IDENTITY is missing, and its copy is unusable");
-  }
+  if (!is_missing && !absl::IsDataLoss(identity.status())) return identity;
+  absl::StatusOr<Identity> copy = ReadIdentity(disk, JoinPath(path, kIdentityCopyFile), version);
+  if (copy.ok()) return copy;
+  if (is_missing) return Annotate(copy.status(), "IDENTITY is missing, and its copy is unusable");
   return identity;
+}
+
+// Rewrites the file that does not hold `identity`. A failed write, such as on a full disk, is
+// ignored.
+void RepairIdentityFiles(Disk& disk, const std::string& path, const Identity& identity) {
+  const std::string bytes = EncodeIdentity(identity);
+  for (const std::string& file :
+       {JoinPath(path, kIdentityFile), JoinPath(path, kIdentityCopyFile)}) {
+    const absl::StatusOr<Identity> stored = ReadIdentity(disk, file, kv::kNewestClusterVersion);
+    if (stored.ok() && EncodeIdentity(*stored) == bytes) continue;
+    ReplaceFileDurably(disk, file, bytes).IgnoreError();
+  }
 }
 
 absl::Status LogIsGone(const std::string& path) {
@@ -172,8 +171,8 @@ absl::StatusOr<std::unique_ptr<DataDir>> DataDir::Open(Disk& disk, const std::st
   FLOTILLA_ASSIGN_OR_RETURN(const bool exists, HasEitherIdentity(disk, path));
   Identity identity;
   if (exists) {
-    FLOTILLA_ASSIGN_OR_RETURN(identity,
-                              ReadEitherIdentity(disk, path, supported_version, /*restore=*/true));
+    FLOTILLA_ASSIGN_OR_RETURN(identity, ReadEitherIdentity(disk, path, supported_version));
+    RepairIdentityFiles(disk, path, identity);
   } else {
     FLOTILLA_ASSIGN_OR_RETURN(identity, Format(disk, path, node, random));
   }
@@ -188,7 +187,7 @@ absl::StatusOr<std::unique_ptr<DataDir>> DataDir::Open(Disk& disk, const std::st
 absl::StatusOr<Identity> DataDir::PeekIdentity(Disk& disk, const std::string& path) {
   FLOTILLA_ASSIGN_OR_RETURN(const bool exists, HasEitherIdentity(disk, path));
   if (!exists) return absl::InvalidArgumentError("it is not a data directory: IDENTITY is missing");
-  return ReadEitherIdentity(disk, path, kv::kNewestClusterVersion, /*restore=*/false);
+  return ReadEitherIdentity(disk, path, kv::kNewestClusterVersion);
 }
 
 absl::Status DataDir::SaveIdentity(Identity identity) {
