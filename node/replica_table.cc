@@ -1,6 +1,7 @@
 #include "node/replica_table.h"
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 #include "base/check.h"
@@ -10,6 +11,15 @@
 #include "node/replica/log/memtable_budget.h"
 
 namespace flotilla::node {
+
+namespace {
+
+uint64_t EntryBytesOf(const storage::Log& log, ShardId shard) {
+  const std::optional<storage::RecalledGroup> kept = log.Recall(shard);
+  return kept.has_value() ? kept->entry_bytes : 0;
+}
+
+}  // namespace
 
 void ReplicaTable::Open(const storage::Recovery& recovery) {
   for (const storage::RecoveredTombstone& tombstone : recovery.tombstones) {
@@ -259,41 +269,45 @@ void ReplicaTable::SaveLogSpace() {
   for (const ShardId shard : pinning) ShrinkLogOf(shard);
 }
 
-// A failed replica cannot flush, so all its entries must be written again. The log releases its
-// segments in order, so only the failed replicas at the front of `pinning` can free any.
+// A failed replica cannot flush, so all its entries must be written again.
 void ReplicaTable::RewriteFailed(const std::vector<ShardId>& pinning, uint64_t closed_bytes) {
   if (failed_rewrites_ > 0) return;
+  std::vector<ShardId> chosen;
+  std::ranges::copy_if(pinning, std::back_inserter(chosen),
+                       [this](ShardId shard) { return HasFailed(shard); });
+  if (chosen.empty()) return;
   // This many bytes fit into the smallest segment, so they need not wait for room.
   FLOTILLA_LIMIT(uint64_t, kFewEntryBytes, 32 << 10, 4 << 10);
   const size_t all_failed = failed_.size() + std::ranges::count_if(running_, [](const auto& each) {
                               return each.second->HasFailed();
                             });
-  storage::Log& log = context_.log;
-  // The rewrites take space before they free any, so a quarter is left for flushes.
-  const uint64_t room = context_.node.free_disk_bytes / 4 * 3;
-  std::vector<ShardId> chosen;
-  bool is_at_front = true;
-  uint64_t written = 0;
-  for (size_t i = 0; i < pinning.size(); ++i) {
-    if (!HasFailed(pinning[i])) {
-      is_at_front = false;
-      continue;
-    }
-    const std::optional<storage::RecalledGroup> kept = log.Recall(pinning[i]);
-    const uint64_t bytes = kept.has_value() ? kept->entry_bytes : 0;
-    written += bytes;
-    const uint64_t freed = i + 1 < pinning.size() ? log.BytesBefore(pinning[i + 1]) : closed_bytes;
-    // Unless they free much more than they take, the next round would write the same entries again.
-    if (is_at_front && written <= std::min(room, freed / 2)) {
-      chosen.assign(pinning.begin(), pinning.begin() + static_cast<std::ptrdiff_t>(i) + 1);
-    } else if (bytes <= kFewEntryBytes / all_failed) {
-      chosen.push_back(pinning[i]);
-    }
-  }
+  const auto is_large = [&](ShardId shard) {
+    return EntryBytesOf(context_.log, shard) > kFewEntryBytes / all_failed;
+  };
+  const auto rest = chosen.begin() + CountWorthRewriting(pinning, closed_bytes);
+  chosen.erase(std::remove_if(rest, chosen.end(), is_large), chosen.end());
   failed_rewrites_ = chosen.size();
   for (const ShardId shard : chosen) {
-    log.Rewrite(shard, lifetime_.Guard([this] { --failed_rewrites_; }));
+    context_.log.Rewrite(shard, lifetime_.Guard([this] { --failed_rewrites_; }));
   }
+}
+
+// The log releases its segments in order, so only the failed replicas at the front of `pinning` can
+// free any.
+int ReplicaTable::CountWorthRewriting(const std::vector<ShardId>& pinning,
+                                      uint64_t closed_bytes) const {
+  // The rewrites take space before they free any, so a quarter is left for flushes.
+  const uint64_t room = context_.node.free_disk_bytes / 4 * 3;
+  int count = 0;
+  uint64_t written = 0;
+  for (size_t i = 0; i < pinning.size() && HasFailed(pinning[i]); ++i) {
+    written += EntryBytesOf(context_.log, pinning[i]);
+    const uint64_t freed =
+        i + 1 < pinning.size() ? context_.log.BytesBefore(pinning[i + 1]) : closed_bytes;
+    // Unless they free much more than they take, the next round would write the same entries again.
+    if (written <= std::min(room, freed / 2)) count = static_cast<int>(i) + 1;
+  }
+  return count;
 }
 
 bool ReplicaTable::HasFailed(ShardId shard) const {

@@ -90,6 +90,7 @@ class ReplicaTable {
   // Whether the shard's replica has failed, be it closed or still running.
   bool HasFailed(ShardId shard) const;
   void RewriteFailed(const std::vector<ShardId>& pinning, uint64_t closed_bytes);
+  int CountWorthRewriting(const std::vector<ShardId>& pinning, uint64_t closed_bytes) const;
   bool WasRemoved(ShardId shard, ReplicaId replica) const;
   bool MayBecome(ShardId shard, ReplicaId replica) const;
   bool IsAwaitedFromParent(const MembershipAnswer& answer) const;
