@@ -141,18 +141,23 @@ class HealthCheck {
     Add("slots_unknown", 0, "some slots have no replica on any node that answers");
   }
 
+  const NodeStatus* AnswerOf(uint64_t node) const {
+    const auto answer = answers_.find(node);
+    return answer == answers_.end() ? nullptr : answer->second;
+  }
+
   // A new leader may not have heard from a member yet, but soon will if the member follows it.
   bool FollowsLeader(uint64_t node, const ShardStatus& shard) const {
-    const auto answer = answers_.find(node);
-    if (answer == answers_.end() || shard.leader_node_id == 0) return false;
+    const NodeStatus* const answer = AnswerOf(node);
+    if (answer == nullptr || shard.leader_node_id == 0) return false;
     const auto follows = [&](const ReplicaStatus& replica) {
       return replica.failure.empty() && replica.leader_node_id == shard.leader_node_id;
     };
     if (shard.shard_id == 0) {
-      const auto& replica = answer->second->directory.replica;
+      const auto& replica = answer->directory.replica;
       return replica.has_value() && follows(*replica);
     }
-    const auto& replicas = answer->second->replicas;
+    const auto& replicas = answer->replicas;
     return std::any_of(replicas.begin(), replicas.end(), [&](const ReplicaStatus& replica) {
       return replica.shard_id == shard.shard_id && follows(replica);
     });
@@ -161,15 +166,15 @@ class HealthCheck {
   bool IsLiveVoter(const ShardReplica& replica, const ShardStatus& shard) const {
     const auto node = nodes_.find(replica.node_id);
     if (node != nodes_.end() && !IsLive(node->second)) return false;
-    const auto answer = answers_.find(replica.node_id);
-    if (answer != answers_.end() && answer->second->disk_hung) return false;
+    const NodeStatus* const answer = AnswerOf(replica.node_id);
+    if (answer != nullptr && answer->disk_hung) return false;
     if (replica.state == "failed") return false;
     return replica.state != "silent" || FollowsLeader(replica.node_id, shard);
   }
 
   bool HasFullDisk(uint64_t node) const {
-    const auto answer = answers_.find(node);
-    return answer != answers_.end() && answer->second->disk_full;
+    const NodeStatus* const answer = AnswerOf(node);
+    return answer != nullptr && answer->disk_full;
   }
 
   void ExamineShard(const ShardStatus& shard) {
@@ -224,9 +229,9 @@ class HealthCheck {
   }
 
   std::string WhyFailed(const ShardReplica& replica, const ShardStatus& shard) const {
-    const auto answer = answers_.find(replica.node_id);
-    if (answer == answers_.end()) return "";
-    for (const ReplicaStatus& known : answer->second->replicas) {
+    const NodeStatus* const answer = AnswerOf(replica.node_id);
+    if (answer == nullptr) return "";
+    for (const ReplicaStatus& known : answer->replicas) {
       if (known.shard_id == shard.shard_id) return ": " + known.failure;
     }
     return "";
@@ -336,9 +341,9 @@ class HealthCheck {
       Add("node_draining", node.node_id,
           name + " is " + node.state + ": " + CountOf(held, "replica") + " left");
     }
-    const auto answer = answers_.find(node.node_id);
-    if (answer == answers_.end()) return;
-    const NodeStatus& status = *answer->second;
+    const NodeStatus* const answer = AnswerOf(node.node_id);
+    if (answer == nullptr) return;
+    const NodeStatus& status = *answer;
     if (metadata_.from_leader && node.duty.empty() && status.phase == "serving") {
       Add("node_not_listed", node.node_id,
           name + " has not registered with the metadata shard yet, or was refused");
