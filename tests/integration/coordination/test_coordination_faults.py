@@ -12,8 +12,7 @@ from chaos.clusters.processes import wait_until
 from chaos.clusters.python_api import api
 from elections import STABLE_LEADERS
 from plain_calls import Caller, Feed, counting, prefix, refusal
-from process.test_disks import is_refused, take_all_space
-from process.test_start import as_root, small_disk
+from small_disks import as_root, fill, is_refused, small_disk
 
 MakeCluster = Callable[..., GrpcCluster]
 COMPACTED = ("OUT_OF_RANGE", "COMPACTED")
@@ -119,7 +118,7 @@ def test_a_full_disk_refuses_new_leases_but_lets_holders_renew_and_unlock(
         lease, feed = caller.grant(b"k"), caller.watch(key=b"k")
         assert caller.lock(lease, b"k")
         wait_until(lambda: (node.data / "RESERVE").stat().st_size == 16 << 20, "it has a reserve")
-        take_all_space(disk / "ballast")
+        fill(disk)
         wait_until(lambda: node.has_logged("disk_low") and is_refused(node), "it is full")
         for call in (lambda: caller.grant(b"k"), lambda: caller.attach(lease, b"{k}more")):
             assert refusal(call) == ("RESOURCE_EXHAUSTED", "DISK_FULL")

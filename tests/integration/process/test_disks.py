@@ -1,4 +1,4 @@
-"""Files that cannot be read, or that others must not read. Also the helpers for full disks."""
+"""Files that cannot be read, or that others must not read."""
 
 import os
 import pathlib
@@ -7,53 +7,16 @@ import stat
 import subprocess
 from collections.abc import Callable
 
-import grpc
 import pytest
 
 from chaos.clusters.grpc_cluster import GrpcCluster, retry
 from chaos.clusters.live_files import inspect_files
 from chaos.clusters.node import Node
 from chaos.clusters.processes import wait_until
-from chaos.clusters.python_api import api, error_of
-from shell import Shell
+from chaos.clusters.python_api import api
 from process.test_start import DATA_FOLDER
-
-VALUE = b"v" * 500_000
-
-
-def key(i: int) -> bytes:
-    return b"key%04d" % i
-
-
-def put(node: Node, i: int, value: bytes = VALUE) -> None:
-    node.kv.Put(api.kv.PutRequest(key=key(i), value=value), timeout=10)
-
-
-def get(node: Node, i: int) -> bytes:
-    return retry(lambda: node.kv.Get(api.kv.GetRequest(key=key(i)), timeout=10)).row.value
-
-
-def take_all_space(path: pathlib.Path) -> None:
-    """As another process would: to the last byte."""
-    with path.open("ab", buffering=0) as file:
-        for size in (1 << 20, 1 << 12, 1):
-            try:
-                while file.write(b"\0" * size) == size:
-                    pass
-            except OSError:
-                pass
-
-
-def is_refused(node: Node) -> bool:
-    try:
-        put(node, 1000, b"v")
-    except grpc.RpcError as error:
-        return error_of(error).reason == api.error.REASON_DISK_FULL
-    return False
-
-
-def free_bytes(disk: pathlib.Path) -> int:
-    return shutil.disk_usage(disk).free
+from shell import Shell
+from small_disks import VALUE, get, put
 
 
 @pytest.fixture(scope="module")

@@ -12,9 +12,14 @@ from chaos.clusters.live_files import inspect_files
 from chaos.clusters.node import Node
 from chaos.clusters.processes import wait_until
 from chaos.clusters.python_api import api
-from process.test_disks import free_bytes, key, put, take_all_space
 from resp import Wire
-from small_disks import StartSmall, as_root
+from small_disks import StartSmall, as_root, fill, free_bytes, key, put
+
+
+def send_large_deletes(port: int, count: int) -> None:
+    wire, keys = Wire(port), [f"{{tag}}{i:04000}" for i in range(50)]
+    for _ in range(count):
+        wait_until(lambda: wire("del", *keys) == b":0\r\n", "it takes deletes")
 
 
 @as_root
@@ -25,7 +30,7 @@ def test_the_log_draws_on_the_reserve_after_large_writes(start_small: StartSmall
         put(node, 0)
     for i in range(7):
         put(node, i)
-    take_all_space(disk / "ballast")
+    fill(disk)
     for i in range(100):
         node.kv.Delete(api.kv.DeleteRequest(key=key(i)), timeout=10)
     assert not node.has_logged("log_disk_full")
@@ -38,18 +43,16 @@ def test_a_log_that_deletes_have_filled_frees_itself(
     node, disk, port = start_small(400, "--shards=2", "--min-free-space=128MiB",
                                    f"--log.segment-size={segment}MiB")
     if has_failed_replica:
-        # The key is in shard 1, and the tag below in shard 2.
+        # The key is in shard 1, and the tag of the deletes in shard 2.
         assert Wire(port)("set", "b", "v") == b"+OK\r\n"
         node.kill()
         shutil.rmtree(node.data / "shards" / "1")
         node.start()
         wait_until(lambda: node.log.read_text().count('"event":"started"') == 2, "it listens")
-    wire, keys = Wire(port), [f"{{tag}}{i:04000}" for i in range(50)]
     wait_until(lambda: (node.data / "RESERVE").stat().st_size == 64 << 20, "it has a reserve")
-    take_all_space(disk / "ballast")
+    fill(disk)
     # Together, these are larger than the log and the reserve.
-    for _ in range(750):
-        wait_until(lambda: wire("del", *keys) == b":0\r\n", "it takes deletes")
+    send_large_deletes(port, 750)
 
 
 @as_root
@@ -119,8 +122,6 @@ def test_a_replica_that_fails_on_a_read_does_not_disturb_the_log_of_a_full_disk(
         return node.has_logged("replica_failed")
 
     wait_until(fails_on_damage, "the replica has failed")
-    take_all_space(disk / "ballast")
-    wire, keys = Wire(port), [f"{{tag}}{i:04000}" for i in range(50)]
-    for _ in range(deletes):
-        wait_until(lambda: wire("del", *keys) == b":0\r\n", "it takes deletes")
+    fill(disk)
+    send_large_deletes(port, deletes)
     wait_until_log_rests(node)

@@ -13,10 +13,10 @@ from chaos.clusters.node import Node
 from chaos.clusters.processes import wait_until
 from chaos.clusters.python_api import api
 import web
-from process.test_disks import VALUE, free_bytes, get, is_refused, key, put, take_all_space
 from resp import Wire, add_redis_ports, encode
 from shell import Shell
-from small_disks import StartSmall, as_root, small_disk
+from small_disks import (
+    StartSmall, VALUE, as_root, fill, free_bytes, get, is_refused, key, put, small_disk)
 
 
 @as_root
@@ -27,13 +27,13 @@ def test_a_disk_that_is_full_at_a_restart_is_left_by_deletes(start_small: StartS
     wait_until(lambda: (node.data / "RESERVE").stat().st_size == 16 << 20, "it has a reserve")
     for _ in range(3):
         node.kill()
-        take_all_space(disk / "ballast")
+        fill(disk)
         assert os.statvfs(disk).f_bavail == 0
         node.start()
         for i in range(0, 200, 20):
             assert get(node, i) == VALUE
     # What it can spare by itself, of its log above all, others take as well.
-    wait_until(lambda: take_all_space(disk / "ballast") or is_refused(node), "it is full")
+    wait_until(lambda: fill(disk) and is_refused(node), "it is full")
     for i in range(190):
         retry(lambda i=i: node.kv.Delete(api.kv.DeleteRequest(key=key(i)), timeout=10))
     retry(lambda: put(node, 1000), seconds=120)
@@ -60,7 +60,7 @@ def _full_cluster(make_cluster: Callable[..., GrpcCluster],
         web.add_users(cluster.nodes[0])
         wait_until(lambda: all((node.data / "RESERVE").stat().st_size == 32 << 20
                                for node in cluster.nodes), "they have their reserves")
-        take_all_space(disk / "ballast")
+        fill(disk)
         wait_until(lambda: all(node.has_logged("disk_low") for node in cluster.nodes), "it is full")
         wire = Wire(port)
         assert wire("auth", "root", web.ROOT_PASSWORD) == b"+OK\r\n"
@@ -159,7 +159,7 @@ def test_deletes_on_a_full_disk_do_not_disturb_a_backup(
     with subprocess.Popen([program.with_name("flotilla"), "--endpoints", node.client, "backup",
                            "create", "-"], stdout=subprocess.PIPE) as backup:
         assert backup.stdout and backup.stdout.read(2 << 20)
-        take_all_space(disk / "ballast")
+        fill(disk)
         for i in range(0, 200, 2):
             node.kv.Delete(api.kv.DeleteRequest(key=key(i)), timeout=10)
         # A slow reader makes the backup last for two of the node's searches for garbage.
@@ -211,7 +211,7 @@ def test_a_split_is_refused_if_one_node_lacks_room(
             retry(lambda i=i: put(node, i))
         # The restart leaves the metadata leader no report from before the disk was full.
         cluster.stop()
-        take_all_space(disk / "ballast")
+        fill(disk)
         os.truncate(disk / "ballast", (disk / "ballast").stat().st_size - (free_mib << 20))
         for each in cluster.nodes:
             each.start()

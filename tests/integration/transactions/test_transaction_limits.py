@@ -13,9 +13,8 @@ from chaos.clusters.grpc_cluster import NO_BALANCER, GrpcCluster
 from chaos.clusters.node import Node, events_in
 from chaos.clusters.processes import wait_until
 from chaos.clusters.python_api import api
-from process.test_disks import is_refused, take_all_space
+from small_disks import as_root, fill, is_refused, small_disk
 from releases.test_released_data import FLAGS, LOGIN, RECORDINGS, Store, unpack
-from process.test_start import as_root, small_disk
 from txn_calls import (Caller, add, counted, prefix, put, reason_of, redis, refusal, rows_of,
                        wait_until_nothing_is_left)
 
@@ -146,7 +145,7 @@ def test_a_full_disk_refuses_growth_but_not_deletes_or_reads(
         caller.batch(put(LOW), put(HIGH), put(b"large", b"v" * 1_000_000),
                      put(b"short", os.urandom(3800)))
         wait_until(lambda: (node.data / "RESERVE").stat().st_size == 16 << 20, "it has a reserve")
-        take_all_space(disk / "ballast")
+        fill(disk)
         wait_until(lambda: node.has_logged("disk_low") and is_refused(node), "it is full")
         error = refusal(lambda: caller.batch({"delete": {"key": LOW}}, put(HIGH, b"new")))
         assert (reason_of(error), error.outcome) == ("DISK_FULL", api.error.OUTCOME_NOT_APPLIED)
