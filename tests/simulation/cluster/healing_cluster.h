@@ -51,6 +51,7 @@ class HealingCluster {
 
   ClusterRun& run() { return run_; }
   KnownShards& shards() { return shards_; }
+  ShardSplitter& splitter() { return splitter_; }
   Supervisor& supervisor() { return supervisor_; }
   InspectingRunner& runner() { return runner_; }
   ConvergenceCheck& convergence() { return convergence_; }

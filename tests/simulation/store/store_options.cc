@@ -104,6 +104,16 @@ void DrawSizes(Random& random, StoreOptions& options) {
     options.cluster.server.gateway.max_unsent_bytes = random.Between(20'000, 60'000);
 }
 
+void DrawLockSituations(Random random, StoreOptions& options) {
+  using enum Feature;
+  if (!options.Has(kTransactions)) return;
+  options.ends_lease_among_transactions = random.Chance(1, 2);
+  // Only some scripts reserve their keys, so these get the most runs.
+  const Feature locking =
+      random.Pick<Feature>({kTransactions, kSnapshotReads, kScripts, kScripts, kScripts});
+  if (options.Has(locking) && random.Chance(3, 4)) options.splits_under_locks_of = locking;
+}
+
 }  // namespace
 
 uint32_t StoreOptions::DrawDatabase(Random& random) const {
@@ -136,6 +146,7 @@ StoreOptions StoreOptions::Draw(const RunRequest& request, const std::set<Featur
     cluster.node.compact_log_entries = random.Between(1, 5);
   }
   options.has_cluster_wide_sessions = SimWorld(request.seed).Stream("sessions").Chance(1, 3);
+  DrawLockSituations(SimWorld(request.seed).Stream("locks"), options);
   return options;
 }
 

@@ -4,6 +4,7 @@
 #define FLOTILLA_TESTS_SIMULATION_STORE_STORE_OPTIONS_H_
 
 #include <chrono>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -58,6 +59,9 @@ struct StoreOptions {
   bool has_one_wrong_clock = false;
   bool has_lagging_leaders = false;
   bool has_cluster_wide_sessions = false;
+  bool ends_lease_among_transactions = false;
+  // The run begins with splits while the actions of this feature have locks.
+  std::optional<Feature> splits_under_locks_of{};
 };
 
 }  // namespace flotilla::simulation::store

@@ -58,11 +58,13 @@ class StoreWorld {
   void Start();
   void RunFaults();
   void ChangeSettings();
+  void SplitUnderLocks(Feature locking);
   void Heal() {
     cluster_.Heal();
     callers_.RestUntil(Duration::max());
   }
   void DemandProgress();
+  void UseLeasesAlone();
   void Disturb();
   void CutAllLinks(Duration time, NodeIndex dying);
   void Drain();
@@ -163,8 +165,24 @@ void StoreWorld::ChangeSettings() {
                       });
 }
 
+// Among other faults, few calls get their locks, and a split seldom meets them.
+void StoreWorld::SplitUnderLocks(Feature locking) {
+  constexpr int kSplits = 5;
+  constexpr milliseconds kBetweenSplits(100);
+  const Duration end = run_.world.now() + (kSplits + 1) * kBetweenSplits;
+  callers_.UseOnly(locking, end);
+  step_faults_->ProlongLocks(end, random_);
+  for (int left = kSplits; left > 0; --left) {
+    cluster_.runner().RunUntil(end - left * kBetweenSplits);
+    cluster_.splitter().SplitSomeShard();
+  }
+  cluster_.runner().RunUntil(end);
+}
+
 void StoreWorld::RunFaults() {
-  if (random_.Chance(2, 3)) step_faults_.emplace(run_);
+  const std::optional<Feature> locking = options_.splits_under_locks_of;
+  if (random_.Chance(2, 3) || locking.has_value()) step_faults_.emplace(run_);
+  if (locking.has_value()) SplitUnderLocks(*locking);
   if (step_faults_.has_value() && options_.Has(Feature::kUsers)) step_faults_->AddLostReads();
   if (options_.has_lagging_leaders) lagging_leaders_.emplace(run_, callers_);
   run_.faults.Add("wrong clock", milliseconds(options_.has_one_wrong_clock ? 2'000 : 0),
@@ -191,18 +209,25 @@ void StoreWorld::DemandProgress() {
   CheckLateness();
   callers_.DemandProgress();
   cluster_.Await([this] { return callers_.WhatIsOwed(); });
-  if (options_.Has(Feature::kLeases) && random_.Chance(1, 4)) {
-    const auto run_for = [this](Duration time) {
-      cluster_.runner().RunUntil(run_.world.now() + time);
-    };
-    cluster_.Await([&] { return callers_.leases().AwaitLockInTurn(run_for); });
-    cluster_.Await([this] { return callers_.WhatIsOwed(); });
-  }
+  if (options_.Has(Feature::kLeases)) UseLeasesAlone();
   if (options_.Has(Feature::kBackups))
     cluster_.Await([this] { return backups_.Follow({}) ? "" : "liveness: no backup succeeds"; });
   cluster_.Await([this] {
     return counts_since_ ? txns_.Unfinished() : "liveness: the leaders keep changing";
   });
+}
+
+// These situations need a leased key to last, which the callers' writes seldom allow.
+void StoreWorld::UseLeasesAlone() {
+  const auto run_for = [this](Duration time) {
+    cluster_.runner().RunUntil(run_.world.now() + time);
+  };
+  if (random_.Chance(1, 4)) {
+    cluster_.Await([&] { return callers_.leases().AwaitLockInTurn(run_for); });
+  } else if (options_.ends_lease_among_transactions) {
+    callers_.leases().EndLeaseAmongTransactions(run_for);
+  }
+  cluster_.Await([this] { return callers_.WhatIsOwed(); });
 }
 
 // The keys and leases that the callers have left must count the time that this takes.

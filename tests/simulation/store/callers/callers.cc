@@ -83,14 +83,21 @@ void Callers::Act(Actor& actor) {
     LogIn(caller, random_.Chance(1, 3) ? context_.logins[0] : random_.Pick(context_.logins));
   if (random_.Chance(1, caller.hurries ? 10 : 100)) caller.hurries = !caller.hurries;
   caller.endpoint.node = caller.AnyNode();
-  PerformAction(*random_.Pick(mix_), caller);
+  PerformAction(*random_.Pick(IsNarrowed() ? narrow_mix_ : mix_), caller);
+}
+
+void Callers::UseOnly(Feature feature, Duration until) {
+  for (const Action& action : actions_) {
+    if (action.feature == feature) narrow_mix_.push_back(&action);
+  }
+  narrow_until_ = until;
 }
 
 // Callers pause until the same moments, so that they meet although most calls are short.
 void Callers::OnDone(Actor& actor, bool is_served) {
   const Duration now = context_.run.world.now();
-  const bool goes_on =
-      is_served && (actor.demand.has_value() || actor.caller.hurries || random_.Chance(1, 3));
+  const bool goes_on = is_served && (actor.demand.has_value() || actor.caller.hurries ||
+                                     IsNarrowed() || random_.Chance(1, 3));
   if (actor.demand.has_value() && !is_served) demands_->push_back(*actor.demand);
   const Duration pause = goes_on ? Duration::zero() : think_mean_ - now % think_mean_;
   context_.run.After(pause + random_.Exponential(std::chrono::milliseconds(1)),

@@ -22,6 +22,8 @@ class Callers {
   void Start();
   // No random action begins before this time.
   void RestUntil(Duration time) { rest_until_ = time; }
+  // Until then, the callers perform only actions of this feature, and pause only after a failure.
+  void UseOnly(Feature feature, Duration until);
   // The callers stop once they have been served everything.
   void DemandProgress();
   // Names an action that is still to be served, or says that a request is unanswered.
@@ -43,6 +45,7 @@ class Callers {
 
   void Act(Actor& actor);
   void OnDone(Actor& actor, bool is_served);
+  bool IsNarrowed() const { return context_.run.world.now() < narrow_until_; }
   static void LogIn(Caller& caller, const Login& login);
 
   CallerContext& context_;
@@ -54,6 +57,8 @@ class Callers {
   std::optional<std::deque<Demand>> demands_;
   const Duration think_mean_ = std::chrono::milliseconds(random_.Between(10, 70));
   Duration rest_until_{};
+  std::vector<const Action*> narrow_mix_;  // of UseOnly
+  Duration narrow_until_{};
 };
 
 }  // namespace flotilla::simulation::store

@@ -169,6 +169,20 @@ void LeaseActions::AwaitLock(Caller& caller) {
   if (waits) caller.done(false);
 }
 
+void LeaseActions::GrantToFirstUser(const std::vector<std::string>& keys, milliseconds ttl,
+                                    const std::function<void(const Lease&)>& then) {
+  v1::PipelineOperation grant;
+  grant.mutable_grant_lease()->set_key(keys[0]);
+  grant.mutable_grant_lease()->set_ttl_ms(ttl.count());
+  const auto add = [=, this](bool is_served, const v1::PipelineResult& result) {
+    if (!is_served) return;
+    const std::string& id = result.grant_lease().lease_id();
+    leases_.push_back({id, NameOfLeaseId(Caller{context_}, id), keys, context_.logins[0]});
+    then(leases_.back());
+  };
+  CallAsHolder({.login = context_.logins[0]}, grant, add);
+}
+
 void LeaseActions::LockAndRevoke(const Lease& lease, size_t place,
                                  const std::shared_ptr<LockQueue>& queue) {
   v1::PipelineOperation take;
@@ -196,16 +210,8 @@ std::string LeaseActions::AwaitLockInTurn(const std::function<void(Duration)>& r
   const Duration all_wait_at = context_.run.world.now() + kWaiters * milliseconds(150);
   const auto queue = std::make_shared<LockQueue>(LockQueue{random_.Pick(keys), all_wait_at});
   for (size_t place = 0; place < kWaiters; ++place) {
-    v1::PipelineOperation grant;
-    grant.mutable_grant_lease()->set_key(keys[0]);
-    grant.mutable_grant_lease()->set_ttl_ms(2'000);
-    const auto lock = [=, this](bool is_served, const v1::PipelineResult& result) {
-      if (!is_served) return;
-      const std::string& id = result.grant_lease().lease_id();
-      leases_.push_back({id, NameOfLeaseId(Caller{context_}, id), keys, context_.logins[0]});
-      LockAndRevoke(leases_.back(), place, queue);
-    };
-    CallAsHolder({.login = context_.logins[0]}, grant, lock);
+    GrantToFirstUser(keys, milliseconds(2'000),
+                     [=, this](const Lease& lease) { LockAndRevoke(lease, place, queue); });
     run_for(milliseconds(150));
   }
   const std::vector<size_t>& holders = queue->holders;
@@ -215,6 +221,36 @@ std::string LeaseActions::AwaitLockInTurn(const std::function<void(Duration)>& r
   if (!std::ranges::is_sorted(holders)) return "liveness: waiters get a lock out of turn";
   context_.run.record.Mark("lock.served_in_order");
   return "";
+}
+
+void LeaseActions::EndLeaseAmongTransactions(const std::function<void(Duration)>& run_for) {
+  constexpr milliseconds kTtl(1'000);
+  constexpr milliseconds kPause(10);
+  constexpr int kTransactions = 12;
+  const std::vector<std::string>& keys = random_.Pick(context_.options.slots);
+  GrantToFirstUser(keys, kTtl, [=, this](const Lease& lease) {
+    v1::PipelineOperation operation;
+    operation.mutable_lease_put()->set_lease_id(lease.id);
+    operation.mutable_lease_put()->set_key(keys[0]);
+    CallAsHolder(lease, operation, [](bool, const auto&) {});
+    if (random_.Chance(1, 2)) return;
+    operation.mutable_revoke_lease()->set_lease_id(lease.id);
+    context_.run.After(kTtl - 2 * kPause, [=, this, &lease] {
+      CallAsHolder(lease, operation, [](bool, const auto&) {});
+    });
+  });
+  run_for(kTtl - kTransactions / 3 * kPause);
+  for (int left = kTransactions; left > 0; --left) {
+    v1::PipelineOperation operation;
+    operation.mutable_txn()->add_then()->mutable_get()->set_key(keys[0]);
+    for (const std::vector<std::string>& slot : context_.options.slots) {
+      v1::WriteOperation& write = *operation.mutable_txn()->add_then();
+      write.mutable_put()->set_key(slot[1 + left % 3]);
+      write.mutable_put()->set_value(std::to_string(left));
+    }
+    CallAsHolder({.login = context_.logins[0]}, operation, [](bool, const auto&) {});
+    run_for(kPause);
+  }
 }
 
 void LeaseActions::Administer(Caller& caller) {

@@ -4,6 +4,7 @@
 #ifndef FLOTILLA_TESTS_SIMULATION_STORE_CALLERS_LEASE_ACTIONS_H_
 #define FLOTILLA_TESTS_SIMULATION_STORE_CALLERS_LEASE_ACTIONS_H_
 
+#include <chrono>
 #include <deque>
 #include <functional>
 #include <map>
@@ -31,6 +32,8 @@ class LeaseActions {
   // Lines up waiters for one lock, and says how they were not served in order. A change of leader
   // can explain that, so only a failure of every attempt counts.
   std::string AwaitLockInTurn(const std::function<void(Duration)>& run_for);
+  // Has transactions across shards read a leased key while its lease expires or is revoked.
+  void EndLeaseAmongTransactions(const std::function<void(Duration)>& run_for);
 
  private:
   struct Lease {
@@ -54,6 +57,8 @@ class LeaseActions {
   void Renew(Lease& lease, client::Call call);
   void Use(Caller& caller);
   void AwaitLock(Caller& caller);
+  void GrantToFirstUser(const std::vector<std::string>& keys, std::chrono::milliseconds ttl,
+                        const std::function<void(const Lease&)>& then);
   void LockAndRevoke(const Lease& lease, size_t place, const std::shared_ptr<LockQueue>& queue);
   void List(Caller& caller, const RequestPtr& request, const std::string& token,
             std::map<std::string, std::vector<std::string>> listed);

@@ -10,6 +10,7 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_join.h"
 #include "flotilla/v1/auth.pb.h"
+#include "flotilla/v1/kv.pb.h"
 #include "tests/simulation/store/callers/caller.h"
 #include "tests/simulation/store/model/resp_text.h"
 
@@ -82,10 +83,8 @@ void ListKeys(Caller& caller, RedisClient& client) {
 }
 
 // Each field or member has been as the walk shows it, at some moment.
-template <bool IsHash>
-void WalkCollection(Caller& caller, RedisClient& client) {
-  const Words words = caller.DrawInSlot().Expand(IsHash ? "hscan H 0 |count,25|count,70"
-                                                        : "sscan,U|zscan,Z 0 |count,4|count,25");
+void WalkCollection(Caller& caller, RedisClient& client, const Words& words) {
+  const bool is_hash = words[0] == "hscan";
   const bool is_set = words[0] == "sscan";
   const char* const member_lookup = is_set ? "sismember" : "zscore";
   const RequestPtr request = caller.Begin(DescribeCommands({words}));
@@ -101,15 +100,36 @@ void WalkCollection(Caller& caller, RedisClient& client) {
     }
     for (size_t i = 0; i < items.size(); i += is_set ? 1 : 2)
       fields[RespText(items[i])] = is_set ? ":1\r\n" : items.at(i + 1);
-    if (items.size() > (IsHash ? 140 : 60))
-      caller.context.run.record.Mark(IsHash ? "redis.hash_paged" : "redis.members_paged");
+    if (items.size() > (is_hash ? 140 : 60))
+      caller.context.run.record.Mark(is_hash ? "redis.hash_paged" : "redis.members_paged");
     if (reply.starts_with('-')) fields = {{"f", reply}};
     for (const auto& field : fields) {
-      request->Add([lookup = IsHash ? "hget" : member_lookup, key = words[1], field](StepRun& run) {
-        RunRedisCommand(run, {lookup, key, field.first}, field.second);
-      });
+      request->Add(
+          [lookup = is_hash ? "hget" : member_lookup, key = words[1], field](StepRun& run) {
+            RunRedisCommand(run, {lookup, key, field.first}, field.second);
+          });
     }
     caller.done(true);
+  });
+}
+
+void WalkHash(Caller& caller, RedisClient& client) {
+  WalkCollection(caller, client, caller.DrawInSlot().Expand("hscan H 0 |count,25|count,70"));
+}
+
+void WalkMembers(Caller& caller, RedisClient& client) {
+  WalkCollection(caller, client, caller.DrawInSlot().Expand("sscan,U|zscan,Z 0 |count,4|count,25"));
+}
+
+// Other callers soon delete a hash of several pages, so a walk seldom meets one by chance.
+void FillAndWalkHash(Caller& caller, RedisClient&) {
+  const Words fill = caller.DrawInSlot().Expand("hset H MANY");
+  v1::PipelineOperation operation;
+  operation.mutable_redis_write()->add_commands()->mutable_words()->Add(fill.begin(), fill.end());
+  CallNative(caller, operation, "", [&caller, key = fill[1]](bool, const auto&) {
+    RedisClient& client = *caller.redis[caller.endpoint.node];
+    if (!client.is_open()) return caller.done(false);
+    WalkCollection(caller, client, {"hscan", key, "0", "count", "25"});
   });
 }
 
@@ -191,8 +211,9 @@ void SendKeyless(Caller& caller, RedisClient& client) {
 std::vector<Action> RedisNodeActions() {
   return {
       {"KEYS or SCAN", Feature::kRedis, 3, WithRedis(ListKeys)},
-      {"HSCAN", Feature::kRedis, 2, WithRedis(WalkCollection<true>)},
-      {"SSCAN or ZSCAN", Feature::kCollections, 4, WithRedis(WalkCollection<false>)},
+      {"HSCAN", Feature::kRedis, 2, WithRedis(WalkHash)},
+      {"HSCAN of a large hash", Feature::kManyKeys, 2, WithRedis(FillAndWalkHash)},
+      {"SSCAN or ZSCAN", Feature::kCollections, 4, WithRedis(WalkMembers)},
       {"command on all keys", Feature::kRedis, 2, WithRedis(UseAllKeys)},
       {"command without keys", Feature::kRedis, 6, WithRedis(SendKeyless)},
   };

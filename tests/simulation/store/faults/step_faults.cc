@@ -54,6 +54,17 @@ void StepFaults::AddLostReads() {
   });
 }
 
+void StepFaults::ProlongLocks(Duration end, Random& random) {
+  const bool loses_prepares = random.Chance(1, 2);
+  traffic_.Lose([=, this](NodeIndex, NodeIndex, const node::PeerItem& item) {
+    if (IsForwarded<kv::PrepareTxn>(item)) return loses_prepares && Lasts(end);
+    if (!IsForwarded<kv::FinishTxn, kv::ReleaseHold>(item)) return false;
+    const ShardId shard = std::get<node::ForwardedWrite>(item).request.target.shard;
+    const bool is_child = shard.value() > run_.options.node.initial_shards;
+    return Lasts(end + milliseconds(is_child ? 2'000 : 0));
+  });
+}
+
 void StepFaults::LoseFinishes(Random& random) {
   const Duration end = run_.world.now() + milliseconds(random.Between(1'000, 4'000));
   const uint64_t lagging = random.Below(run_.host->size() + 1);

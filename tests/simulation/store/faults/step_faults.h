@@ -18,6 +18,9 @@ class StepFaults {
   // Also loses all reads of one node at times. It then misses the changes of the access policy,
   // although its writes still arrive.
   void AddLostReads();
+  // Loses the steps that release locks and holds until `end`, and in half of the cases those that
+  // lead to a decision. The children of splits miss their finishes for longer than their parents.
+  void ProlongLocks(Duration end, Random& random);
 
  private:
   // Participants ask the home meanwhile. One node gets no entries, so its replicas are stale.
