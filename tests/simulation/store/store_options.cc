@@ -108,10 +108,13 @@ void DrawLockSituations(Random random, StoreOptions& options) {
   using enum Feature;
   if (!options.Has(kTransactions)) return;
   options.ends_lease_among_transactions = random.Chance(1, 2);
-  // Only some scripts reserve their keys, so these get the most runs.
-  const Feature locking =
-      random.Pick<Feature>({kTransactions, kSnapshotReads, kScripts, kScripts, kScripts});
-  if (options.Has(locking) && random.Chance(3, 4)) options.splits_under_locks_of = locking;
+  if (options.Has(kScripts) && random.Chance(1, 2)) {
+    options.splits_under_locks_of = kScripts;
+  } else if (options.slots.size() > 2 && random.Chance(1, 2)) {
+    options.splits_under_locks_of = kTransactions;
+  } else if (options.Has(kSnapshotReads) && random.Chance(1, 3)) {
+    options.splits_under_locks_of = kSnapshotReads;
+  }
 }
 
 }  // namespace

@@ -167,14 +167,13 @@ void StoreWorld::ChangeSettings() {
 
 // Among other faults, few calls get their locks, and a split seldom meets them.
 void StoreWorld::SplitUnderLocks(Feature locking) {
-  constexpr int kSplits = 5;
-  constexpr milliseconds kBetweenSplits(100);
-  const Duration end = run_.world.now() + (kSplits + 1) * kBetweenSplits;
-  callers_.UseOnly(locking, end);
+  const Duration end = run_.world.now() + milliseconds(600);
   step_faults_->ProlongLocks(end, random_);
-  for (int left = kSplits; left > 0; --left) {
-    cluster_.runner().RunUntil(end - left * kBetweenSplits);
-    cluster_.splitter().SplitSomeShard();
+  if (locking == Feature::kTransactions) callers_.WriteEverySlot();
+  callers_.UseOnly(locking, end);
+  for (const milliseconds left : {milliseconds(500), milliseconds(300)}) {
+    cluster_.runner().RunUntil(end - left);
+    cluster_.splitter().SplitEveryShard();
   }
   cluster_.runner().RunUntil(end);
 }

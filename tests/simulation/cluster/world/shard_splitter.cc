@@ -18,6 +18,10 @@ void ShardSplitter::SplitSomeShard() {
   if (!shards_.all().empty()) Split(run_.random.Pick(shards_.all()));
 }
 
+void ShardSplitter::SplitEveryShard() {
+  for (const sharding::ShardDescriptor& shard : shards_.all()) Split(shard);
+}
+
 // Most splits are at a key of the workload, so that both halves get work. The others are at any
 // slot.
 void ShardSplitter::Split(sharding::ShardDescriptor shard) {

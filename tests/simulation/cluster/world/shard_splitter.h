@@ -18,8 +18,9 @@ class ShardSplitter {
   ShardSplitter(ClusterRun& run, KnownShards& shards, InspectingRunner& runner)
       : run_(run), shards_(shards), runner_(runner) {}
 
-  // Does nothing once the limit is reached.
+  // These do nothing once the limit is reached.
   void SplitSomeShard();
+  void SplitEveryShard();
 
   // Splits that are requested from the metadata shard count against the same limit.
   bool may_split() const { return children_ < kChildrenMax; }

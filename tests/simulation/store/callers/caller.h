@@ -93,6 +93,8 @@ void AddStaleRows(Request& request, const SeenRows& rows, uint64_t lag_ms);
 // `lease` is the name of the lease that it uses.
 void CallNative(Caller& caller, const v1::PipelineOperation& operation, const std::string& lease,
                 std::function<void(bool is_served, const v1::PipelineResult&)> done);
+// Returns a transaction without conditions. It leaves the first key of each slot alone.
+v1::PipelineOperation PutInEverySlot(CallerContext& context);
 // Tells the request which permissions the operation needs.
 void DeclareKeys(Request& request, const v1::PipelineOperation& operation);
 std::string NameOfLeaseId(const Caller& caller, const std::string& id);

@@ -30,6 +30,8 @@ class Callers {
   std::string WhatIsOwed();
   // Gives a key in each slot the longest TTL. Most others are overwritten before they expire.
   void LeaveExpiringKeys();
+  // Begins one transaction that writes a key in every slot.
+  void WriteEverySlot();
   LeaseActions& leases() { return leases_; }
 
  private:

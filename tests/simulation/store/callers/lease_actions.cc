@@ -241,13 +241,8 @@ void LeaseActions::EndLeaseAmongTransactions(const std::function<void(Duration)>
   });
   run_for(kTtl - kTransactions / 3 * kPause);
   for (int left = kTransactions; left > 0; --left) {
-    v1::PipelineOperation operation;
+    v1::PipelineOperation operation = PutInEverySlot(context_);
     operation.mutable_txn()->add_then()->mutable_get()->set_key(keys[0]);
-    for (const std::vector<std::string>& slot : context_.options.slots) {
-      v1::WriteOperation& write = *operation.mutable_txn()->add_then();
-      write.mutable_put()->set_key(slot[1 + left % 3]);
-      write.mutable_put()->set_value(std::to_string(left));
-    }
     CallAsHolder({.login = context_.logins[0]}, operation, [](bool, const auto&) {});
     run_for(kPause);
   }

@@ -330,6 +330,17 @@ void DeclareKeys(Request& request, const v1::PipelineOperation& operation) {
   if (operation.has_lock()) request.Uses(Request::kReadsAndWrites, operation.lock().key());
 }
 
+v1::PipelineOperation PutInEverySlot(CallerContext& context) {
+  v1::PipelineOperation operation;
+  for (const std::vector<std::string>& keys : context.options.slots) {
+    CommandDraws draws(context, keys, /*hurries=*/false);
+    auto& put = *operation.mutable_txn()->add_then()->mutable_put();
+    put.set_key(keys[context.random.Between(1, keys.size() - 1)]);
+    put.set_value(draws.Value());
+  }
+  return operation;
+}
+
 // An id ends with the lease's number and its slot.
 std::string NameOfLeaseId(const Caller& caller, const std::string& id) {
   Decoder in(std::string_view(id).substr(id.size() - 10));

@@ -55,7 +55,7 @@ void StepFaults::AddLostReads() {
 }
 
 void StepFaults::ProlongLocks(Duration end, Random& random) {
-  const bool loses_prepares = random.Chance(1, 2);
+  const bool loses_prepares = random.Chance(1, 3);
   traffic_.Lose([=, this](NodeIndex, NodeIndex, const node::PeerItem& item) {
     if (IsForwarded<kv::PrepareTxn>(item)) return loses_prepares && Lasts(end);
     if (!IsForwarded<kv::FinishTxn, kv::ReleaseHold>(item)) return false;

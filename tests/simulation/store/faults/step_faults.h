@@ -18,7 +18,7 @@ class StepFaults {
   // Also loses all reads of one node at times. It then misses the changes of the access policy,
   // although its writes still arrive.
   void AddLostReads();
-  // Loses the steps that release locks and holds until `end`, and in half of the cases those that
+  // Loses the steps that release locks and holds until `end`, and at times those that
   // lead to a decision. The children of splits miss their finishes for longer than their parents.
   void ProlongLocks(Duration end, Random& random);
 

@@ -40,6 +40,15 @@ std::string DescribeStep(const ReplayedStep& step) {
   return line;
 }
 
+// Whether a split has left both halves with intents of a transaction whose home is elsewhere.
+bool DividesParticipant(const ReplayedStep& step) {
+  return std::ranges::any_of(step.before.txns.parts, [&step](const auto& part) {
+    const size_t kept = OwnIntents(*part, step.after).size();
+    return !step.before.descriptor.slot_range.Contains(part->id.home) && kept > 0 &&
+           kept < OwnIntents(*part, step.before).size();
+  });
+}
+
 }  // namespace
 
 void TxnOracle::OnStep(const ReplayedStep& step) {
@@ -126,6 +135,7 @@ void TxnOracle::MarkSituations(const ReplayedStep& step) {
     MarkIf(has_run && !step.after.txns.parts.empty(), "snapshot.hold_met_locks");
   } else if (step.Is<kv::SplitShard>()) {
     MarkIf(has_run && !step.after.txns.parts.empty(), "txn.split_with_locks");
+    MarkIf(DividesParticipant(step), "txn.split_between_intents");
     MarkIf(has_run && step.after.txns.hold != nullptr, "snapshot.split_with_hold");
   } else if (const auto* release = std::get_if<kv::ReleaseHold>(&operation)) {
     MarkIf(!release->views.empty(), kv::ReleaseHoldResult::From(result).has_lasted
