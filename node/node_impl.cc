@@ -113,6 +113,7 @@ absl::Status NodeImpl::Open() {
   if (recovery.groups.empty() && recovery.tombstones.empty()) {
     FLOTILLA_RETURN_IF_ERROR(dir_->CheckEmptyLogIsNew());
   }
+  dir_->RepairIdentityFiles();
   Generation newest;
   for (const storage::RecoveredGroup& group : recovery.groups) {
     newest = std::max(newest, group.generation);

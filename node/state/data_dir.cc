@@ -117,18 +117,6 @@ absl::StatusOr<Identity> ReadEitherIdentity(Disk& disk, const std::string& path,
   return identity;
 }
 
-// Rewrites the file that does not hold `identity`. A failed write, such as on a full disk, is
-// ignored.
-void RepairIdentityFiles(Disk& disk, const std::string& path, const Identity& identity) {
-  const std::string bytes = EncodeIdentity(identity);
-  for (const std::string& file :
-       {JoinPath(path, kIdentityFile), JoinPath(path, kIdentityCopyFile)}) {
-    const absl::StatusOr<Identity> stored = ReadIdentity(disk, file, kv::kNewestClusterVersion);
-    if (stored.ok() && EncodeIdentity(*stored) == bytes) continue;
-    ReplaceFileDurably(disk, file, bytes).IgnoreError();
-  }
-}
-
 absl::Status LogIsGone(const std::string& path) {
   return absl::DataLossError(
       "the write-ahead log " + path +
@@ -172,7 +160,6 @@ absl::StatusOr<std::unique_ptr<DataDir>> DataDir::Open(Disk& disk, const std::st
   Identity identity;
   if (exists) {
     FLOTILLA_ASSIGN_OR_RETURN(identity, ReadEitherIdentity(disk, path, supported_version));
-    RepairIdentityFiles(disk, path, identity);
   } else {
     FLOTILLA_ASSIGN_OR_RETURN(identity, Format(disk, path, node, random));
   }
@@ -202,6 +189,16 @@ absl::Status DataDir::SaveIdentity(Identity identity) {
   FLOTILLA_RETURN_IF_ERROR(ReplaceFileDurably(disk_, JoinPath(path_, kIdentityFile), bytes));
   identity_ = std::move(identity);
   return absl::OkStatus();
+}
+
+void DataDir::RepairIdentityFiles() {
+  const std::string bytes = EncodeIdentity(identity_);
+  for (const std::string& file :
+       {JoinPath(path_, kIdentityFile), JoinPath(path_, kIdentityCopyFile)}) {
+    const absl::StatusOr<Identity> stored = ReadIdentity(disk_, file, kv::kNewestClusterVersion);
+    if (stored.ok() && EncodeIdentity(*stored) == bytes) continue;
+    ReplaceFileDurably(disk_, file, bytes).IgnoreError();
+  }
 }
 
 std::string DataDir::LogPath() const { return JoinPath(path_, "log"); }

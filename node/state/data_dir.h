@@ -54,6 +54,9 @@ class DataDir {
   const Identity& identity() const { return identity_; }
   // Durable on return. Blocking: called when the node joins, and when the version rises.
   absl::Status SaveIdentity(Identity identity);
+  // Rewrites IDENTITY or its copy if it is missing, damaged or different. Call it only once the log
+  // has accepted the identity. A failed write, such as on a full disk, is ignored. Blocking.
+  void RepairIdentityFiles();
 
   std::string LogPath() const;
   // Return kDataLoss if a cluster member's log is missing, or is empty after having been used. The

@@ -157,6 +157,18 @@ def test_a_damaged_identity_and_a_newer_format_are_refused_by_name(program, make
     assert node.start() and wait_until(node.is_ready, "the intact folder serves")
 
 
+def test_the_identity_of_another_directory_does_not_replace_the_copy(program, make_cluster,
+                                                                     tmp_path):
+    (tmp_path / "other").mkdir()
+    other = make_cluster(1, [], tmp_path / "other").start().nodes[0]
+    node = make_cluster(1).start().nodes[0]
+    assert node.terminate() == 0
+    intact = (node.data / "IDENTITY").read_bytes()
+    (node.data / "IDENTITY").write_bytes((other.data / "IDENTITY").read_bytes())
+    complaint_of(run(program, *loopback_flags(node.data)), DATA_FOLDER)
+    assert (node.data / "IDENTITY.copy").read_bytes() == intact
+
+
 def test_a_file_in_place_of_the_folder_is_refused(program, tmp_path):
     (tmp_path / "file").write_text("no folder")
     complaint_of(run(program, *loopback_flags(tmp_path / "file")), DATA_FOLDER)

@@ -106,6 +106,7 @@ TEST_F(DataDirTest, AMissingIdentityIsRestoredFromItsCopy) {
     const auto dir = Open();
     ASSERT_TRUE(dir.ok()) << dir.status();
     EXPECT_EQ((*dir)->identity().incarnation, incarnation);
+    (*dir)->RepairIdentityFiles();
     EXPECT_TRUE(*disk_.Exists(file));
   }
 }
@@ -133,6 +134,7 @@ TEST_F(DataDirTest, OneOfTwoFilesIsEnoughToKnowWhoseItIs) {
       ASSERT_TRUE(dir.ok()) << dir.status();
       EXPECT_EQ((*dir)->identity().incarnation, incarnation);
       EXPECT_EQ((*dir)->identity().cluster, ClusterId(9));
+      (*dir)->RepairIdentityFiles();
     }
     EXPECT_TRUE(ReadWholeFile(disk_, file).ok()) << "it is written again";
   }
