@@ -47,8 +47,10 @@ LearnerProgress ProgressOfLearner(const SnapshotSender& sender, const raft::Raft
 ReplicaStatus Replica::Status() const {
   ReplicaStatus status;
   status.shard = shared_.shard;
-  status.shard_version = shared_.applied.descriptor.version;
-  status.slot_range = shared_.applied.descriptor.slot_range;
+  const sharding::ShardDescriptor& descriptor = shared_.applied.descriptor;
+  // A replica learns its descriptor with its first snapshot.
+  status.shard_version = descriptor.shard.is_none() ? 0 : descriptor.version;
+  status.slot_range = descriptor.slot_range;
   status.raft = shared_.core.Status();
   status.is_behind = requests_.reads().IsBehind();
   status.engine_durable = trimmer_.durable().index;

@@ -69,6 +69,24 @@ bool SomebodyTakesMachine5ForNode4(NodeRig& rig) {
   return false;
 }
 
+// Clients would otherwise take it for a replica that has all slots and no members.
+TEST(Membership, AReplicaThatAwaitsItsFirstSnapshotReportsNoShardVersion) {
+  NodeRig rig(9, 4, 3, TinyLog);
+  rig.StartAll();
+  ASSERT_TRUE(rig.AwaitLeader());
+  ASSERT_TRUE(rig.Put(rig.LeaderOf(), "k", "v").error.ok());
+  ASSERT_TRUE(rig.RunUntil([&] { return rig.node(4)->Status().phase == NodePhase::kServing; }));
+  rig.node(rig.LeaderOf())
+      ->ChangeMembership(ShardId(1), {.add_learners = {NodeId(4)}},
+                         [](const absl::Status& status) { EXPECT_TRUE(status.ok()) << status; });
+  ASSERT_TRUE(rig.RunUntil([&] { return !rig.node(4)->Status().replicas.empty(); }));
+  const ReplicaStatus empty = rig.node(4)->Status().replicas[0];
+  ASSERT_TRUE(empty.raft.applied.is_none());
+  EXPECT_EQ(empty.shard_version, 0);
+  ASSERT_TRUE(rig.RunUntil([&] { return rig.Converged(); }));
+  EXPECT_EQ(rig.node(4)->Status().replicas.at(0).shard_version, 1);
+}
+
 TEST(Membership, AnotherMachineUnderANodesIdGetsNoneOfItsTraffic) {
   NodeRig rig(9, 5, 3, ComeAsNode4);
   for (const uint64_t id : {1, 2, 3, 4}) rig.Start(id);
