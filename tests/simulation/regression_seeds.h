@@ -78,6 +78,7 @@ inline constexpr RegressionSeed kTransactionRegressions[] = {
 };
 
 inline constexpr RegressionSeed kStoreRegressions[] = {
+    {53320026, "the checker allowed no forbidden command in a pipeline whose replies were lost"},
     {1798702230916, "a watch waited for a lost renewal until its range had lapsed"},
     {1798690457933, "the healing missed a replica that a disk error stopped only afterwards"},
     {1798686468697, "the balancer made a member the leader while it was still busy with a split"},

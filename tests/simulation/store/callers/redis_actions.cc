@@ -73,6 +73,12 @@ Step RunCommands(std::vector<Words> commands, std::optional<Replies> replies,
   };
 }
 
+Step OrNothing(Step step) {
+  return [step = std::move(step)](StepRun& run) {
+    if (!run.Choose(true, true)) step(run);
+  };
+}
+
 // Each slot has one chain of the commands that were served, and one of those that may have run.
 // With `is_ordered`, all slots share these.
 void RecordPipeline(Request& request, const std::vector<Words>& commands, const Replies& replies,
@@ -98,8 +104,13 @@ void RecordPipeline(Request& request, const std::vector<Words>& commands, const 
     chain.continues_in_next = kind.second == Ending::kServed && !writable.empty() &&
                               chains.contains({kind.first, Ending::kUnknown});
     chain.steps.clear();
-    for (const size_t i : indexes)
-      chain.steps.push_back(RunCommands({commands[i]}, Replies{replies[i]}, dialect));
+    // Without replies, any write may have been forbidden while its neighbours ran.
+    const bool may_have_gaps = kind.second == Ending::kUnknown &&
+                               request.access().user != request.context().logins[0].user;
+    for (const size_t i : indexes) {
+      const Step step = RunCommands({commands[i]}, Replies{replies[i]}, dialect);
+      chain.steps.push_back(may_have_gaps && CommandWrites(commands[i]) ? OrNothing(step) : step);
+    }
   }
 }
 
