@@ -89,13 +89,13 @@ v1::ChangeAccessRequest Administrator::ChangeOfUser(const std::string& user) {
     return request;
   }
   // The healed cluster must serve every call of root.
-  if (account != now.users.end() && choice == 4 && user != "root") {
+  if (account != now.users.end() && choice <= 5 && user != "root") {
     auto request = RequestFor(v1::ACCESS_CHANGE_SET_LIMITS, user);
     v1::UserLimits& limits = *request.mutable_limits();
     limits.set_requests_per_second(random_.Pick<uint64_t>({0, 10, 100}));
     limits.set_bytes_per_second(random_.Pick<uint64_t>({0, 0, 5'000}));
     limits.set_connections(random_.Pick<uint64_t>({0, 0, 1}));
-    limits.set_stored_bytes(random_.Pick<uint64_t>({0, 0, 30}));
+    limits.set_stored_bytes(random_.Pick<uint64_t>({0, 30, 30}));
     limits.set_burst_ms(random_.Between(1, 100));
     return request;
   }
