@@ -74,6 +74,7 @@ inline constexpr RegressionSeed kCoordinationRegressions[] = {
 };
 
 inline constexpr RegressionSeed kTransactionRegressions[] = {
+    {575, "the checker missed an unanswered write that a shared commit had deleted again"},
     {480, "a replica that had failed as the leader went on reporting that it led"},
 };
 

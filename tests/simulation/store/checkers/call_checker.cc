@@ -186,12 +186,13 @@ class CallChecker {
 
   bool MayHaveMade(size_t index, const Commit& commit) const {
     const Chain& chain = chains_[index];
-    if (chain.writable.empty() || (commit.changes.empty() && !IsDone(index))) return false;
-    // The other calls of its batch may have written the other keys.
-    return (chain.batch != 0 && commit.shares > 1) ||
-           std::ranges::all_of(commit.changes, [&chain](const auto& change) {
-             return IsLeaseName(change.first) || chain.writable.contains(change.first);
-           });
+    if (chain.writable.empty()) return false;
+    // The other calls of its batch may have written the other keys, or deleted what it has created.
+    if (chain.batch != 0 && commit.shares > 1) return true;
+    if (commit.changes.empty() && !IsDone(index)) return false;
+    return std::ranges::all_of(commit.changes, [&chain](const auto& change) {
+      return IsLeaseName(change.first) || chain.writable.contains(change.first);
+    });
   }
 
   std::string AssignCommit(size_t commit) {
