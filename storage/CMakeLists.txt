@@ -59,6 +59,7 @@ flotilla_library(storage
     disks/never_syncing_disk.h
     disks/reserved_disk.h
     disks/unsynced_contents.h
+    leveldb/block_cache.h
     leveldb/compaction_plan.h
     leveldb/compaction_room.h
     leveldb/leveldb_checkpoint.h

@@ -57,7 +57,8 @@ class StateReader {
   // dropped. Other errors come from the disk and may be transient.
   virtual absl::StatusOr<std::optional<std::string>> Get(std::string_view key) const = 0;
   virtual std::unique_ptr<RowIterator> NewIterator() const = 0;
-  // For background scans, which should not evict the rows that clients read.
+  // For background scans. It reads the files even where their blocks are cached, and evicts none
+  // of the rows that clients read.
   virtual std::unique_ptr<RowIterator> NewUncachedIterator() const { return NewIterator(); }
   // Like Engine::Checkpoint, for a view whose writes are all durable. The copy has exactly the
   // view's rows, and only EngineSource::OpenReadOnly may open it.

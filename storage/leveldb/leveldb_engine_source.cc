@@ -6,6 +6,7 @@
 #include "base/limit.h"
 #include "base/status_macros.h"
 #include "leveldb/env.h"
+#include "storage/leveldb/block_cache.h"
 #include "storage/leveldb/leveldb_reader.h"
 
 namespace flotilla::storage {
@@ -45,7 +46,7 @@ LevelDBEngineSource::LevelDBEngineSource(const LevelDBOptions& options, Disk& di
                                          std::function<void(const absl::Status&)> on_fatal)
     : options_(options),
       on_fatal_(std::move(on_fatal)),
-      block_cache_(leveldb::NewLRUCache(options.block_cache_bytes)),
+      block_cache_(std::make_unique<BlockCache>(options.block_cache_bytes)),
       filter_policy_(leveldb::NewBloomFilterPolicy(kBloomBitsPerKey)),
       info_log_(std::make_unique<SilentLog>()),
       open_files_(disk, options.open_tables_max),

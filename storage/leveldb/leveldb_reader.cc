@@ -64,6 +64,7 @@ class LevelDBRowIterator : public RowIterator {
       return table->NewIterator(SequenceOf(reading.snapshot));
     };
     const Memtable::Scope scope(as_of);
+    walk_.bypasses_cache = !reading.fill_cache;
     MeteredIterator::next_walk = &walk_;
     leveldb::Iterator* const rows = database_->db->NewIterator(reading);
     if (!is_of_view) database_->Release(reading.snapshot);

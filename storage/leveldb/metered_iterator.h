@@ -8,6 +8,7 @@
 #include <string_view>
 
 #include "leveldb/iterator.h"
+#include "storage/leveldb/block_cache.h"
 #include "storage/leveldb/leveldb_layouts.h"
 #include "storage/leveldb/leveldb_status.h"
 #include "storage/leveldb/memory_only.h"
@@ -21,6 +22,7 @@ class MeteredIterator final : public leveldb::Iterator {
   struct Walk {
     SkippedRows::Run run;
     std::string upper_bound{};  // exclusive; empty if there is none
+    bool bypasses_cache = false;
   };
   // For the merging iterator that LevelDB makes next on this thread.
   static inline thread_local Walk* next_walk = nullptr;
@@ -51,7 +53,12 @@ class MeteredIterator final : public leveldb::Iterator {
   template <typename Step, typename... Arguments>
   void Move(Step step, const Arguments&... arguments) {
     if (IsRefused()) return;
-    (*rows_.*step)(arguments...);
+    if (walk_ != nullptr && walk_->bypasses_cache) {
+      const BlockCache::Bypass bypass;
+      (*rows_.*step)(arguments...);
+    } else {
+      (*rows_.*step)(arguments...);
+    }
     is_valid_ = rows_->Valid();
     if (bytes_left_ != nullptr) {
       // A small value adds little to its step.

@@ -53,21 +53,27 @@ def replica_ids(cluster: GrpcCluster) -> list[int]:
     return [replica.replica_id for node in cluster.nodes for replica in node.status().replicas]
 
 
+def damage_marked_value(node: Node, pattern: bytes) -> None:
+    """XORs the pattern into the marked value in the node's tables."""
+    changed = 0
+    for table in (node.data / "shards/1").glob("*/*.ldb"):
+        content = bytearray(table.read_bytes())
+        at = content.find(value(MARKED))
+        if at < 0:
+            continue
+        for offset, byte in enumerate(pattern, start=at + 100):
+            content[offset] ^= byte
+        with table.open("r+b") as file:  # a running node must not see the file truncated
+            file.write(content)
+        changed += 1
+    assert changed > 0
+
+
 def restart_damaged(cluster: GrpcCluster, damage: dict[int, bytes], interval: str = "1s") -> None:
-    """XORs the marked value in the tables of the nodes with these numbers."""
+    """`damage` has a pattern for each node's number."""
     cluster.stop()
     for number, pattern in damage.items():
-        changed = 0
-        for table in (cluster.nodes[number - 1].data / "shards/1").glob("*/*.ldb"):
-            content = bytearray(table.read_bytes())
-            at = content.find(value(MARKED))
-            if at < 0:
-                continue
-            for offset, byte in enumerate(pattern, start=at + 100):
-                content[offset] ^= byte
-            table.write_bytes(content)
-            changed += 1
-        assert changed > 0
+        damage_marked_value(cluster.nodes[number - 1], pattern)
     for node in cluster.nodes:
         node.flags[-1] = f"--scrub.interval={interval}"
         node.start()
@@ -123,6 +129,20 @@ def test_a_damaged_block_that_nobody_reads_is_repaired(flushed: GrpcCluster) -> 
     restart_damaged(flushed, {2: b"\x01"})
     expect_repair_of_node_2(flushed)
     assert flushed.nodes[1].has_logged("scrub_read_failed")
+
+
+def test_damage_behind_a_cached_block_is_repaired(
+        flushed: GrpcCluster, program: pathlib.Path, tmp_path: pathlib.Path) -> None:
+    restart_damaged(flushed, {}, interval="0s")
+    flushed.wait_until_ready()
+    node = flushed.nodes[1]
+    shell = Shell(program, node, tmp_path)
+    scan = api.kv.ScanRequest(consistency=api.kv.READ_CONSISTENCY_STALE)
+    pages = retry(lambda: list(node.kv.Scan(scan, timeout=10)))
+    assert value(MARKED) in [row.value for page in pages for row in page.rows]
+    damage_marked_value(node, b"\x01")
+    assert shell.run("flotilla shard scrub 1", code=3).stdout.startswith("1\tdifferent\t")
+    wait_until(lambda: replica_ids(flushed) == [1, 4, 3], "the replica is replaced")
 
 
 def test_without_a_majority_the_alarm_stays(
