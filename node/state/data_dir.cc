@@ -79,26 +79,29 @@ void IdentityFields(auto& identity, auto codec) {
   codec.AtMost(kMaxListedNodes, identity.initial_members);
 }
 
-absl::StatusOr<Identity> DecodeIdentityUpTo(uint32_t version, std::string_view bytes) {
+absl::StatusOr<Identity> DecodeIdentityUpTo(uint32_t version, std::string_view bytes,
+                                            std::string_view name) {
   // Every version ends with a checksum. Check it first, so that a corrupt version byte is not
   // mistaken for a newer format.
   const std::optional<std::string_view> body = WithoutCrc32c(bytes);
-  if (!body.has_value()) return absl::DataLossError("IDENTITY is damaged: checksum mismatch");
+  if (!body.has_value())
+    return absl::DataLossError(std::string(name) + " is damaged: checksum mismatch");
   Decoder in(*body);
   FormatHeader header;
   FLOTILLA_RETURN_IF_ERROR(
-      ReadFormatHeader(in, kIdentityKind, static_cast<uint8_t>(version), "IDENTITY", &header));
+      ReadFormatHeader(in, kIdentityKind, static_cast<uint8_t>(version), name, &header));
   Identity identity;
   identity.cluster_version = header.version;
   identity.node = NodeId(in.Fixed64());
   IdentityFields(identity, FieldReader(in));
-  FLOTILLA_RETURN_IF_ERROR(in.Finish("IDENTITY"));
+  FLOTILLA_RETURN_IF_ERROR(in.Finish(name));
   return identity;
 }
 
-absl::StatusOr<Identity> ReadIdentity(Disk& disk, const std::string& file, uint32_t version) {
-  FLOTILLA_ASSIGN_OR_RETURN(const std::string bytes, ReadWholeFile(disk, file));
-  return DecodeIdentityUpTo(version, bytes);
+absl::StatusOr<Identity> ReadIdentity(Disk& disk, const std::string& path, std::string_view name,
+                                      uint32_t version) {
+  FLOTILLA_ASSIGN_OR_RETURN(const std::string bytes, ReadWholeFile(disk, JoinPath(path, name)));
+  return DecodeIdentityUpTo(version, bytes, name);
 }
 
 absl::StatusOr<bool> HasEitherIdentity(Disk& disk, const std::string& path) {
@@ -108,10 +111,10 @@ absl::StatusOr<bool> HasEitherIdentity(Disk& disk, const std::string& path) {
 
 // Falls back to the copy if IDENTITY is missing or damaged.
 absl::StatusOr<Identity> ReadEitherIdentity(Disk& disk, const std::string& path, uint32_t version) {
-  absl::StatusOr<Identity> identity = ReadIdentity(disk, JoinPath(path, kIdentityFile), version);
+  absl::StatusOr<Identity> identity = ReadIdentity(disk, path, kIdentityFile, version);
   const bool is_missing = absl::IsNotFound(identity.status());
   if (!is_missing && !absl::IsDataLoss(identity.status())) return identity;
-  absl::StatusOr<Identity> copy = ReadIdentity(disk, JoinPath(path, kIdentityCopyFile), version);
+  absl::StatusOr<Identity> copy = ReadIdentity(disk, path, kIdentityCopyFile, version);
   if (copy.ok()) return copy;
   if (is_missing) return Annotate(copy.status(), "IDENTITY is missing, and its copy is unusable");
   return identity;
@@ -143,7 +146,7 @@ std::string EncodeIdentity(const Identity& identity) {
 }
 
 absl::StatusOr<Identity> DecodeIdentity(std::string_view bytes) {
-  return DecodeIdentityUpTo(kv::kNewestClusterVersion, bytes);
+  return DecodeIdentityUpTo(kv::kNewestClusterVersion, bytes, kIdentityFile);
 }
 
 DataDir::DataDir(Disk& disk, std::string path, std::unique_ptr<FileLock> lock, Identity identity)
@@ -193,11 +196,11 @@ absl::Status DataDir::SaveIdentity(Identity identity) {
 
 void DataDir::RepairIdentityFiles() {
   const std::string bytes = EncodeIdentity(identity_);
-  for (const std::string& file :
-       {JoinPath(path_, kIdentityFile), JoinPath(path_, kIdentityCopyFile)}) {
-    const absl::StatusOr<Identity> stored = ReadIdentity(disk_, file, kv::kNewestClusterVersion);
+  for (const std::string_view name : {kIdentityFile, kIdentityCopyFile}) {
+    const absl::StatusOr<Identity> stored =
+        ReadIdentity(disk_, path_, name, kv::kNewestClusterVersion);
     if (stored.ok() && EncodeIdentity(*stored) == bytes) continue;
-    ReplaceFileDurably(disk_, file, bytes).IgnoreError();
+    ReplaceFileDurably(disk_, JoinPath(path_, name), bytes).IgnoreError();
   }
 }
 

@@ -95,6 +95,7 @@ TEST_F(DataDirTest, ShardsWithoutAnIdentityAreNotFormattedOver) {
   ASSERT_TRUE(disk_.Remove("/data/n1/IDENTITY").ok());
   WriteFile("/data/n1/IDENTITY.copy", "rot");
   EXPECT_EQ(Open().status().code(), absl::StatusCode::kDataLoss);
+  EXPECT_NE(Open().status().ToString().find("IDENTITY.copy is damaged"), std::string::npos);
   ASSERT_TRUE(disk_.Remove("/data/n1/IDENTITY.copy").ok());
   EXPECT_EQ(Open().status().code(), absl::StatusCode::kFailedPrecondition);
 }
