@@ -197,9 +197,12 @@ class HealthCheck {
     const bool serves = live >= majority && shard.leader_node_id != 0;
     if (!serves && shard.shard_id != 0) unavailable_ = true;
     const uint64_t wanted = WantedVoters(shard);
-    if (voters < wanted) under_replicated_.push_back(shard.shard_id);
+    if (voters > 0 && voters < wanted) under_replicated_.push_back(shard.shard_id);
     const std::string of_voters = std::to_string(live) + " of " + CountOf(voters, "voter") + " up";
-    if (live < majority) {
+    if (voters == 0) {
+      AddOfShard(shard.shard_id, "shard_without_quorum", 0,
+                 "no majority, and no replica that answers knows the voters");
+    } else if (live < majority) {
       AddOfShard(shard.shard_id, "shard_without_quorum", 0, "no majority, " + of_voters);
     } else if (shard.leader_node_id == 0) {
       AddOfShard(shard.shard_id, "shard_without_leader", 0, "no leader answers, " + of_voters);

@@ -155,6 +155,17 @@ TEST_F(ClusterHealthTest, AShardWithoutALeaderIsUnavailableTheMetadataIsNot) {
   EXPECT_EQ(cluster_.health().failures_tolerated, 0);
 }
 
+TEST_F(ClusterHealthTest, ReplicasThatCouldNotBeOpenedKnowNoVoters) {
+  for (NodeStatus& node : cluster_.nodes) {
+    node.replicas[1].members.clear();
+    node.replicas[1].role = "follower";
+    node.replicas[1].leader_node_id = 0;
+  }
+  EXPECT_EQ(cluster_.health().state, "unavailable");
+  EXPECT_THAT(Problems(),
+              ElementsAre("shard 2: no majority, and no replica that answers knows the voters"));
+}
+
 TEST_F(ClusterHealthTest, SlotsThatNobodyKnowsAreUnavailable) {
   for (NodeStatus& node : cluster_.nodes) node.replicas.pop_back();
   EXPECT_EQ(cluster_.health().state, "unavailable");
