@@ -104,12 +104,12 @@ void RecordPipeline(Request& request, const std::vector<Words>& commands, const 
     chain.continues_in_next = kind.second == Ending::kServed && !writable.empty() &&
                               chains.contains({kind.first, Ending::kUnknown});
     chain.steps.clear();
-    // Without replies, any write may have been forbidden while its neighbours ran.
-    const bool may_have_gaps = kind.second == Ending::kUnknown &&
-                               request.access().user != request.context().logins[0].user;
     for (const size_t i : indexes) {
       const Step step = RunCommands({commands[i]}, Replies{replies[i]}, dialect);
-      chain.steps.push_back(may_have_gaps && CommandWrites(commands[i]) ? OrNothing(step) : step);
+      // Without its reply, a write may have been forbidden while its neighbours ran.
+      const bool may_be_skipped = kind.second == Ending::kUnknown && CommandWrites(commands[i]) &&
+                                  request.MayBeForbidden(commands[i]);
+      chain.steps.push_back(may_be_skipped ? OrNothing(step) : step);
     }
   }
 }

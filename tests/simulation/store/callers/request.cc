@@ -74,6 +74,13 @@ void Request::UsesSeparately(const Words& command) {
   Uses(command);
 }
 
+bool Request::MayBeForbidden(const Words& command) const {
+  Request alone = *this;
+  alone.access_.needs = alone.access_.may_need = {};
+  alone.Uses(command);
+  return context_.access.MayDeny(alone.access_) || context_.access.HasHadLimits(access_.user);
+}
+
 bool Request::End(Ending ending, const std::string& answer) {
   constexpr size_t kShownBytes = 700;
   constexpr const char* kMarks[] = {"call.served", "call.refused", "call.denied", "call.unknown"};

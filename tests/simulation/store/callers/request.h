@@ -62,6 +62,8 @@ class Request {
   // For a command of a pipeline, which may be authorized under another policy than the one before.
   void UsesSeparately(const Words& command);
   void MayRead(const std::string& key);
+  // Whether the user's permissions or limits may have refused this command of a pipeline.
+  bool MayBeForbidden(const Words& command) const;
   UserCall& access() { return access_; }
 
   // The answer has come. Fails the run if the users' permissions rule the ending out, or if no
