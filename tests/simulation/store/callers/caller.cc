@@ -16,6 +16,12 @@ CommandDraws Caller::DrawAcrossSlots() const {
   return {context, keys, hurries, endpoint.database};
 }
 
+std::shared_ptr<Caller> NewCaller(CallerContext& context, const Login& login) {
+  auto caller = std::make_shared<Caller>(Caller{context});
+  caller->endpoint = {caller->AnyNode(), login};
+  return caller;
+}
+
 std::function<void(Caller&)> Concurrently(std::function<void(Caller&)> action) {
   return [action = std::move(action)](Caller& caller) {
     const bool crosses = caller.context.options.Has(Feature::kTransactions);

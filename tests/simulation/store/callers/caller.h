@@ -78,6 +78,8 @@ std::vector<Action> HttpActions();
 
 // --- Parts that several kinds of actions use. ---
 
+// Returns a caller for a single call, through any node.
+std::shared_ptr<Caller> NewCaller(CallerContext& context, const Login& login);
 // Has several callers perform the action at once, so that their transactions share commits.
 std::function<void(Caller&)> Concurrently(std::function<void(Caller&)> action);
 

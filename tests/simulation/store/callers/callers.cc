@@ -28,12 +28,6 @@ std::vector<Action> InAnyDatabase(std::vector<Action> actions) {
   return actions;
 }
 
-std::shared_ptr<Caller> NewCaller(CallerContext& context) {
-  auto caller = std::make_shared<Caller>(Caller{context});
-  caller->endpoint = {caller->AnyNode(), context.logins[0]};
-  return caller;
-}
-
 void PerformAction(const Action& action, Caller& caller) {
   caller.endpoint.database =
       action.runs_in_any_database ? caller.context.options.DrawDatabase(caller.random) : 0;
@@ -113,7 +107,7 @@ void Callers::OnDone(Actor& actor, bool is_served) {
 void Callers::LeaveExpiringKeys() {
   if (!context_.options.Has(Feature::kTtls)) return;
   for (const std::vector<std::string>& keys : context_.options.slots) {
-    const auto caller = NewCaller(context_);
+    const auto caller = NewCaller(context_, context_.logins[0]);
     v1::PipelineOperation operation;
     operation.mutable_put()->set_key(random_.Pick(keys));
     operation.mutable_put()->set_ttl_ms(CommandDraws::kTtlMax.count());
@@ -122,7 +116,7 @@ void Callers::LeaveExpiringKeys() {
 }
 
 void Callers::WriteEverySlot() {
-  const auto caller = NewCaller(context_);
+  const auto caller = NewCaller(context_, context_.logins[0]);
   CallNative(*caller, PutInEverySlot(context_), "", [caller](bool, const auto&) {});
 }
 

@@ -68,8 +68,7 @@ LeaseActions::Lease& LeaseActions::RecentLease() {
 
 void LeaseActions::CallAsHolder(const Lease& lease, const v1::PipelineOperation& operation,
                                 const std::function<void(bool, const v1::PipelineResult&)>& done) {
-  const auto holder = std::make_shared<Caller>(Caller{context_});
-  holder->endpoint = {holder->AnyNode(), lease.login};
+  const auto holder = NewCaller(context_, lease.login);
   CallNative(*holder, operation, lease.name,
              [holder, done](bool is_served, const auto& result) { done(is_served, result); });
 }
