@@ -76,6 +76,7 @@ flotilla_library(simulation_store
     callers/scan_actions.cc
     callers/watchers.cc
     faults/lagging_leaders.cc
+    faults/lock_drill.cc
     faults/outage_drill.cc
     faults/step_faults.cc
     store_options.cc
@@ -93,6 +94,7 @@ flotilla_library(simulation_store
     callers/request.h
     callers/watchers.h
     faults/lagging_leaders.h
+    faults/lock_drill.h
     faults/outage_drill.h
     faults/step_faults.h
     store_options.h

@@ -114,6 +114,8 @@ void DrawLockSituations(Random random, StoreOptions& options) {
     options.splits_under_locks_of = kTransactions;
   } else if (options.Has(kSnapshotReads) && random.Chance(1, 3)) {
     options.splits_under_locks_of = kSnapshotReads;
+  } else {
+    options.watches_stuck_transaction = options.Has(kWatches) && random.Chance(1, 3);
   }
 }
 

@@ -62,6 +62,8 @@ struct StoreOptions {
   bool ends_lease_among_transactions = false;
   // The run begins with splits while the actions of this feature have locks.
   std::optional<Feature> splits_under_locks_of{};
+  // Or it begins with a new watch behind a transaction that is stuck.
+  bool watches_stuck_transaction = false;
 };
 
 }  // namespace flotilla::simulation::store

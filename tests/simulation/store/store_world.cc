@@ -20,6 +20,7 @@
 #include "tests/simulation/store/callers/callers.h"
 #include "tests/simulation/store/callers/watchers.h"
 #include "tests/simulation/store/faults/lagging_leaders.h"
+#include "tests/simulation/store/faults/lock_drill.h"
 #include "tests/simulation/store/faults/outage_drill.h"
 #include "tests/simulation/store/faults/step_faults.h"
 #include "tests/simulation/store/oracle/leftovers.h"
@@ -58,7 +59,6 @@ class StoreWorld {
   void Start();
   void RunFaults();
   void ChangeSettings();
-  void SplitUnderLocks(Feature locking);
   void Heal() {
     cluster_.Heal();
     callers_.RestUntil(Duration::max());
@@ -165,23 +165,14 @@ void StoreWorld::ChangeSettings() {
                       });
 }
 
-// Among other faults, few calls get their locks, and a split seldom meets them.
-void StoreWorld::SplitUnderLocks(Feature locking) {
-  const Duration end = run_.world.now() + milliseconds(600);
-  step_faults_->ProlongLocks(end, random_);
-  if (locking == Feature::kTransactions) callers_.WriteEverySlot();
-  callers_.UseOnly(locking, end);
-  for (const milliseconds left : {milliseconds(500), milliseconds(300)}) {
-    cluster_.runner().RunUntil(end - left);
-    cluster_.splitter().SplitEveryShard();
-  }
-  cluster_.runner().RunUntil(end);
-}
-
 void StoreWorld::RunFaults() {
   const std::optional<Feature> locking = options_.splits_under_locks_of;
-  if (random_.Chance(2, 3) || locking.has_value()) step_faults_.emplace(run_);
-  if (locking.has_value()) SplitUnderLocks(*locking);
+  const bool has_lock_drill = locking.has_value() || options_.watches_stuck_transaction;
+  if (random_.Chance(2, 3) || has_lock_drill) step_faults_.emplace(run_);
+  if (has_lock_drill) {
+    const LockDrill drill{cluster_, *step_faults_, callers_, watchers_, random_};
+    locking.has_value() ? drill.SplitUnderLocks(*locking) : drill.WatchStuckTransaction();
+  }
   if (step_faults_.has_value() && options_.Has(Feature::kUsers)) step_faults_->AddLostReads();
   if (options_.has_lagging_leaders) lagging_leaders_.emplace(run_, callers_);
   run_.faults.Add("wrong clock", milliseconds(options_.has_one_wrong_clock ? 2'000 : 0),
@@ -216,7 +207,8 @@ void StoreWorld::DemandProgress() {
   });
 }
 
-// These situations need a leased key to last, which the callers' writes seldom allow.
+// A queue for a lock, and the end of a lease among transactions, both need a leased key to last.
+// The callers' writes seldom allow that.
 void StoreWorld::UseLeasesAlone() {
   const auto run_for = [this](Duration time) {
     cluster_.runner().RunUntil(run_.world.now() + time);
@@ -362,7 +354,8 @@ constexpr std::string_view kRareSituations =
     "txn.copy_of_record_forgotten txn.decided_by_next_leader txn.decided_in_child "
     "txn.expired_under_intent txn.expired_under_shared_lock txn.finished_in_child "
     "txn.finishes_lost txn.intents_recorded txn.lease_was_ending txn.prepared_in_part "
-    "txn.range_delete_waited txn.revocation_waited txn.step_delayed txn.write_waited "
+    "txn.range_delete_waited txn.revocation_waited txn.split_between_intents txn.step_delayed "
+    "txn.write_waited "
     "users.change_repeated users.change_unknown users.disabled users.enabled users.served "
     "users.served_in_lease watch.change_saved watch.compacted watch.foreign_cursor_refused "
     "watch.lag_checked watch.listing_paged watch.old_cursor watch.over_http watch.range_lapsed "

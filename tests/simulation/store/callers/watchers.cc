@@ -33,13 +33,20 @@ std::string CursorOfAnotherCluster(const KeyRange& range, const std::string& cur
 
 void Watchers::Start() {
   for (uint64_t left = random_.Between(1, 5); left > 0; --left) {
-    Watcher& watcher = watchers_.emplace_back();
-    watcher.number = watchers_.size();
+    Watcher& watcher = Add();
     watcher.range = Caller{context_}.DrawInSlot().Range();
     watcher.lists = random_.Chance(1, 2);
     watcher.is_slow = random_.Chance(1, 3);
     Reopen(watcher, random_.Exponential(milliseconds(1'000)));
   }
+}
+
+void Watchers::WatchAllKeys() { Open(Add()); }
+
+Watchers::Watcher& Watchers::Add() {
+  Watcher& watcher = watchers_.emplace_back();
+  watcher.number = watchers_.size();
+  return watcher;
 }
 
 void Watchers::Open(Watcher& watcher) {

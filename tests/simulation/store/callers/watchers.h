@@ -28,6 +28,8 @@ class Watchers {
   explicit Watchers(CallerContext& context) : context_(context) {}
 
   void Start();
+  // Adds a watcher of all keys, which begins now and needs no initial state.
+  void WatchAllKeys();
   // The healed cluster has had the same nodes and leaders since then.
   void SetStableSince(Duration time) { stable_since_ = time; }
   // Names a watcher that has not reported all changes yet.
@@ -57,6 +59,7 @@ class Watchers {
     bool has_foreign_cursor = false;
   };
 
+  Watcher& Add();
   void Open(Watcher& watcher);
   void OpenOverGrpc(Watcher& watcher, const Endpoint& to, const v1::WatchRequest& request);
   void OpenOverHttp(Watcher& watcher, const Endpoint& to, const v1::WatchRequest& request);
