@@ -377,6 +377,8 @@ class HealthCheck {
                  "flotilla backup restore again");
     }
     if (!replica.divergent) return;
+    // Any replica may be the last one that has the correct rows.
+    Tolerate(0);
     AddOfShard(replica.shard_id, "shard_divergent", node_id,
                "the replicas differ; see replica_diverged in the log of " + NameOf(node_id));
   }

@@ -296,6 +296,7 @@ TEST_F(ClusterHealthTest, ShardsWhoseReplicasDifferAreNamed) {
   cluster_.nodes[0].directory.replica->divergent = true;
   EXPECT_THAT(Problems(), ElementsAre("shard 2 and the metadata shard: the replicas differ; see "
                                       "replica_diverged in the log of node 1"));
+  EXPECT_EQ(cluster_.health().failures_tolerated, 0);
 }
 
 TEST_F(ClusterHealthTest, NamesThatDoNotResolveAreNamedWithWhoSaysSo) {
