@@ -117,7 +117,7 @@ absl::StatusOr<Identity> ReadEitherIdentity(Disk& disk, const std::string& path,
   absl::StatusOr<Identity> copy = ReadIdentity(disk, path, kIdentityCopyFile, version);
   if (copy.ok()) return copy;
   if (is_missing) return Annotate(copy.status(), "IDENTITY is missing, and its copy is unusable");
-  return identity;
+  return Annotate(identity.status(), "neither IDENTITY nor its copy is usable");
 }
 
 absl::Status LogIsGone(const std::string& path) {

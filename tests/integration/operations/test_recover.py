@@ -284,5 +284,5 @@ def test_bad_input_is_refused_and_changes_nothing(
     (tmp_path / "text").write_text("this is no survey")
     assert "not a survey" in tool.refusal(tmp_path, "--surveys", tmp_path / "text", code=1)
     (tmp_path / "IDENTITY").write_text("another program's")
-    assert "IDENTITY is damaged" in tool.refusal(tmp_path, code=1)
+    assert "nor its copy is usable: IDENTITY is damaged" in tool.refusal(tmp_path, code=1)
     assert not (tmp_path / "LOCK").exists()
