@@ -200,6 +200,7 @@ void StoreWorld::DemandProgress() {
   callers_.DemandProgress();
   cluster_.Await([this] { return callers_.WhatIsOwed(); });
   if (options_.Has(Feature::kLeases)) UseLeasesAlone();
+  if (administrator_.has_value()) administrator_->MaybeOutlastToken();
   if (options_.Has(Feature::kBackups))
     cluster_.Await([this] { return backups_.Follow({}) ? "" : "liveness: no backup succeeds"; });
   cluster_.Await([this] {
@@ -357,7 +358,8 @@ constexpr std::string_view kRareSituations =
     "txn.range_delete_waited txn.revocation_waited txn.split_between_intents txn.step_delayed "
     "txn.write_waited "
     "users.change_repeated users.change_unknown users.disabled users.enabled users.served "
-    "users.served_in_lease watch.change_saved watch.compacted watch.foreign_cursor_refused "
+    "users.served_in_lease users.token_outlasted "
+    "watch.change_saved watch.compacted watch.foreign_cursor_refused "
     "watch.lag_checked watch.listing_paged watch.old_cursor watch.over_http watch.range_lapsed "
     "watch.trimmed_by_age watch.trimmed_by_size watch.write_over_expired";
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <chrono>
 #include <iterator>
+#include <memory>
 #include <utility>
 
 #include "flotilla/v1/auth.pb.h"
@@ -10,6 +11,8 @@
 namespace flotilla::simulation::store {
 
 namespace {
+
+constexpr uint64_t kShortTokenMs = 2'000;
 
 v1::ChangeAccessRequest RequestFor(v1::AccessChange change, const std::string& user = "") {
   v1::ChangeAccessRequest request;
@@ -46,6 +49,29 @@ void Administrator::AwaitAccessControl(uint64_t count) {
     if (!is_ready) Send(NextChange());
     return "liveness: the users cannot be changed";
   });
+}
+
+void Administrator::MaybeOutlastToken() {
+  if (!context_.time.HasTrueClocks() || !random_.Chance(1, 6)) return;
+  const size_t known = context_.logins.size();
+  v1::ChangeAccessRequest request = RequestFor(v1::ACCESS_CHANGE_CREATE_TOKEN, "root");
+  request.set_token_ttl_ms(kShortTokenMs);
+  Send(request);
+  cluster_.Await([this] { return pending_ == 0 ? "" : "liveness: no token can be created"; });
+  // The request may have come from a user who lacks the right to it.
+  if (context_.logins.size() == known) return;
+  token_holder_ = NewCaller(context_, context_.logins.back());
+  const auto use_connection = [this] {
+    const auto is_done = std::make_shared<bool>(false);
+    token_holder_->done = [is_done](bool) { *is_done = true; };
+    SendRedisPipeline(*token_holder_);
+    cluster_.Await([is_done] { return *is_done ? "" : "liveness: a request stays unanswered"; });
+  };
+  use_connection();
+  cluster_.runner().RunUntil(run_.world.now() + std::chrono::milliseconds(kShortTokenMs));
+  if (run_.record.failed()) return;
+  use_connection();
+  run_.record.Mark("users.token_outlasted");
 }
 
 v1::ChangeAccessRequest Administrator::NextChange() {
@@ -85,7 +111,7 @@ v1::ChangeAccessRequest Administrator::ChangeOfUser(const std::string& user) {
     auto request =
         RequestFor(revokes ? v1::ACCESS_CHANGE_REVOKE_TOKEN : v1::ACCESS_CHANGE_CREATE_TOKEN, user);
     if (revokes) request.set_token_id(token->first);
-    if (!revokes) request.set_token_ttl_ms(random_.Chance(1, 3) ? 2'000 : kMonthMs);
+    if (!revokes) request.set_token_ttl_ms(random_.Chance(1, 3) ? kShortTokenMs : kMonthMs);
     return request;
   }
   // The healed cluster must serve every call of root.

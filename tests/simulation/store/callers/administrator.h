@@ -5,12 +5,13 @@
 #define FLOTILLA_TESTS_SIMULATION_STORE_CALLERS_ADMINISTRATOR_H_
 
 #include <cstdint>
+#include <memory>
 #include <string>
 #include <vector>
 
 #include "base/random.h"
 #include "tests/simulation/cluster/healing_cluster.h"
-#include "tests/simulation/store/callers/request.h"
+#include "tests/simulation/store/callers/caller.h"
 
 namespace flotilla::simulation::store {
 
@@ -22,6 +23,9 @@ class Administrator {
   void ChangeSomething();
   // Makes changes until access control is on, and has at least `count` of them acknowledged.
   void AwaitAccessControl(uint64_t count);
+  // In some runs, uses one connection before and after its token expires. Among the faults, the
+  // next change of the policy makes the node check the token anyway.
+  void MaybeOutlastToken();
 
  private:
   v1::ChangeAccessRequest NextChange();
@@ -44,6 +48,7 @@ class Administrator {
   bool is_clearing_ = false;
   uint64_t acknowledged_ = 0;
   uint64_t pending_ = 0;  // attempts that are under way or planned
+  std::shared_ptr<Caller> token_holder_;
 };
 
 }  // namespace flotilla::simulation::store

@@ -103,6 +103,7 @@ std::string NameOfLeaseId(const Caller& caller, const std::string& id);
 
 // The action gets the caller's connection to its node. It is not served if the login fails.
 std::function<void(Caller&)> WithRedis(void (*action)(Caller&, RedisClient&));
+void SendRedisPipeline(Caller& caller);
 std::string DescribeCommands(const std::vector<Words>& commands);
 
 }  // namespace flotilla::simulation::store

@@ -420,12 +420,14 @@ uint64_t BatchOfScript(NodeIndex node, const std::set<std::string>& declared) {
 
 // A script that fails at its end keeps its writes.
 void RunScript(Caller& caller, RedisClient& client, const std::vector<Words>& commands,
-               const std::function<void(bool)>& done, const Branch& branch = {}) {
+               const std::function<void(bool)>& done, const Branch& branch = {},
+               bool declares_nothing = false) {
   std::vector<Words> all = commands;
   if (!branch.key.empty()) all.push_back({"get", branch.key});
   all.insert(all.end(), branch.commands.begin(), branch.commands.end());
   std::set<std::string> declared = KeysOfAll(all, false);
-  const bool hides_keys = !branch.key.empty() || caller.random.Chance(1, 2);
+  if (declares_nothing) declared.clear();
+  const bool hides_keys = declares_nothing || !branch.key.empty() || caller.random.Chance(1, 2);
   std::erase_if(declared, [&](const auto&) { return hides_keys && caller.random.Chance(4, 5); });
   const bool is_read_only = KeysOfAll(all, true).empty() && caller.random.Chance(1, 2);
   const bool fails = caller.random.Chance(1, 15);
@@ -506,18 +508,20 @@ void SendScriptOnBusyKeys(Caller& caller, RedisClient& client) {
     KeepWriting(
         std::make_shared<Caller>(Caller{.context = caller.context, .endpoint = caller.endpoint}),
         keys, writes_left);
+  const auto done = [writes_left, &caller](bool is_served) {
+    ClusterRun& run = caller.context.run;
+    if (std::exchange(*writes_left, 0) > 0 || run.safety_phase) return caller.done(is_served);
+    // A request that a fault has swallowed explains a few.
+    run.record.Mark("redis.script_outlasted");
+    if (run.record.marks().at("redis.script_outlasted") > 5)
+      run.record.Fail("liveness: writes starve a script");
+    caller.done(false);
+  };
+  // A script that declares its keys starves less easily, so a retry must not succeed by doing so.
+  const bool is_retry = caller.context.run.record.marks().contains("redis.script_outlasted");
   caller.context.run.After(
-      caller.random.Exponential(std::chrono::milliseconds(10)), [=, &caller, &client] {
-        RunScript(caller, client, {command}, [writes_left, &caller](bool is_served) {
-          ClusterRun& run = caller.context.run;
-          if (std::exchange(*writes_left, 0) > 0 || run.safety_phase) return caller.done(is_served);
-          // A request that a fault has swallowed explains a few.
-          run.record.Mark("redis.script_outlasted");
-          if (run.record.marks().at("redis.script_outlasted") > 5)
-            run.record.Fail("liveness: writes starve a script");
-          caller.done(false);
-        });
-      });
+      caller.random.Exponential(std::chrono::milliseconds(10)),
+      [=, &caller, &client] { RunScript(caller, client, {command}, done, {}, is_retry); });
 }
 
 void SelectAndPerform(void (*action)(Caller&, RedisClient&), Caller& caller, RedisClient& client) {
@@ -561,12 +565,14 @@ std::function<void(Caller&)> WithRedis(void (*action)(Caller&, RedisClient&)) {
   };
 }
 
+void SendRedisPipeline(Caller& caller) { WithRedis(SendPipeline<false>)(caller); }
+
 std::vector<Action> RedisActions() {
   using enum Feature;
   return {
-      {"pipeline", kRedis, 35, WithRedis(SendPipeline<false>)},
+      {"pipeline", kRedis, 35, SendRedisPipeline},
       // Each command has its own rule for the permissions that it needs.
-      {"pipeline of a user", kUsers, 30, WithRedis(SendPipeline<false>)},
+      {"pipeline of a user", kUsers, 30, SendRedisPipeline},
       {"pipeline on a collection", kCollections, 40, WithRedis(SendPipeline<true>)},
       {"pipeline with a job", kCollections, 4, WithRedis(StoreAndEnqueue)},
       {"pipeline on the cluster port", kRedis, 4, SendToClusterPort},
