@@ -77,6 +77,8 @@ def gather_leaders(cluster: ZonedCluster) -> None:
     processes.wait_until(
         lambda: all(shard["leader_node_id"] == HOME
                     for shard in placement.shards_of(cluster).values())
+        # The metadata shard is not in that list, and its transfer would count as an election.
+        and placement.directory_leader(cluster) == HOME
         and not placement.unsettled(cluster, cluster.nodes),
         "the leaders move to their zone", SETTLE_SECONDS_MAX, pause=0.5)
 
@@ -105,6 +107,8 @@ def measure(cluster: ZonedCluster) -> dict[str, float]:
     print(f"idle for {IDLE_SECONDS} s", flush=True)
     time.sleep(IDLE_SECONDS)
     roles = role_changes(list(cluster.nodes.values()), begin, time.time())
+    if roles:
+        print("replicas took these roles meanwhile:", ", ".join(roles), flush=True)
     # The detours stay, because they take much of the two cores whatever their delay.
     set_delay(cluster, 0)
     undelayed = load(cluster, f"puts, {MANY.callers} callers", HOME, MANY)
