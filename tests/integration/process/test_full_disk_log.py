@@ -99,7 +99,8 @@ def test_the_entries_of_several_failed_replicas_are_not_rewritten_for_ever(
     node.start()
     for _ in range(250):
         retry(lambda: put(node, healthy))
-    (disk / "ballast").write_bytes(bytes(free_bytes(disk) - (50 << 20)))
+    # The node's own files may already have left less than this.
+    (disk / "ballast").write_bytes(bytes(max(0, free_bytes(disk) - (50 << 20))))
     wait_until_log_rests(node)
 
 
