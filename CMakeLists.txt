@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.25)
-project(Flotilla VERSION 0.4.0 DESCRIPTION "A distributed, strongly consistent key-value store"
+project(Flotilla VERSION 0.5.0 DESCRIPTION "A distributed, strongly consistent key-value store"
         LANGUAGES CXX)
 
 # Another project takes this tree by FetchContent or add_subdirectory for its client library.

@@ -11,7 +11,7 @@ namespace flotilla::kv {
 struct ReadRequest;
 
 // The newest version that this build supports. It supports all from 1 on.
-inline constexpr uint32_t kNewestClusterVersion = 4;
+inline constexpr uint32_t kNewestClusterVersion = 5;
 
 // The first version with each of the formats that a node writes without a request.
 inline constexpr uint32_t kVersionWithIndexRecord = 2;
@@ -45,6 +45,9 @@ inline constexpr uint32_t kVersionWithCollections = 4;
 inline constexpr uint32_t kVersionWithDatabases = 4;
 inline constexpr uint32_t kVersionWithRequiredReplies = 4;
 inline constexpr uint32_t kVersionWithDigestBounds = 4;
+inline constexpr uint32_t kVersionWithCommandChecks = 5;
+inline constexpr uint32_t kVersionWithRememberedPeers = 5;
+inline constexpr uint32_t kVersionWithKeptReplicas = 5;
 
 // Return the lowest version, not below `at_least`, that supports the command or the read. A kind
 // that no release has had needs the newest version. A command is decoded beyond its head only if

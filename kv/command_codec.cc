@@ -18,7 +18,7 @@ namespace {
 constexpr std::string_view kCommandName = "command";
 
 // Each released cluster version has the tags up to this number. The numbers never change.
-constexpr uint8_t kLastLogTagOfVersion[] = {15, 21, 44};
+constexpr uint8_t kLastLogTagOfVersion[] = {15, 21, 44, 47};
 constexpr TagTable<Operation> kLogTags;
 static_assert(!kLogTags.has_duplicates(), "two operations have the same tag");
 static_assert(std::size(kLastLogTagOfVersion) + 1 == kNewestClusterVersion);

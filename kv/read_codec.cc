@@ -19,7 +19,7 @@ constexpr std::string_view kRequestName = "read request";
 constexpr std::string_view kResultName = "read result";
 
 // Each released cluster version has the tags up to this number. The numbers never change.
-constexpr uint8_t kLastReadTagOfVersion[] = {3, 4, 10};
+constexpr uint8_t kLastReadTagOfVersion[] = {3, 4, 10, 14};
 constexpr TagTable<ReadOperation> kReadTags;
 static_assert(!kReadTags.has_duplicates(), "two kinds of reads have the same tag");
 static_assert(std::size(kLastReadTagOfVersion) + 1 == kNewestClusterVersion);

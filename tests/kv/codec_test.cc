@@ -9,6 +9,7 @@
 #include "base/status_macros.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "kv/cluster_version.h"
 #include "kv/command.h"
 #include "kv/read.h"
 #include "kv/result.h"
@@ -157,7 +158,7 @@ std::vector<Codec> PlainCodecs() {
           {.name = "entry_payload",
            .golden = EncodeEntryPayload(GoldenState().log_time, {command, command}),
            .recode = RecodeEntryPayload,
-           .newest_version = 4},
+           .newest_version = kNewestClusterVersion},
           {.name = "result",
            .golden = EncodeResult(GoldenResult()),
            .recode = Recode<DecodeResult, EncodeResult>},
@@ -217,7 +218,7 @@ std::vector<Codec> ExpiryAndRedisCodecs() {
           {.name = "entry_payload_with_elapsed",
            .golden = EncodeEntryPayload(WallTime(), {"c"}, {5, 60}),
            .recode = RecodeEntryPayload,
-           .newest_version = 4},
+           .newest_version = kNewestClusterVersion},
           {.name = "applied_row_with_upkeep",
            .golden = EncodeAppliedRow({.expiry = {1, 2, 3, 4, 5}, .owned_bytes_max = 6}),
            .recode = RecodeAppliedRow,
@@ -225,7 +226,7 @@ std::vector<Codec> ExpiryAndRedisCodecs() {
           {.name = "entry_payload_with_majority",
            .golden = EncodeEntryPayload(WallTime(), {"c"}, {5, 60, MajorityTime{7, 9}}),
            .recode = RecodeEntryPayload,
-           .newest_version = 4,
+           .newest_version = kNewestClusterVersion,
            .dir = "clock/"},
           {.name = "applied_row_with_last_tick",
            .golden = EncodeAppliedRow({.expiry = {1, 2, 3, 4, 5, {Term(6), 7, 8}}}),

@@ -69,7 +69,7 @@ struct Truncate {
   static constexpr std::string_view kName = "truncate";
   static constexpr Role kRole = Role::kData;
   static constexpr Handling kHandling{};
-  static constexpr Tag kTags[] = {{.number = 48, .since = 4}};
+  static constexpr Tag kTags[] = {{.number = 48, .since = 5}};
   static void Fields(auto& self, auto& codec) { codec(self.key, self.size); }
   void ListKeys(KeyVisitor use) const { use({Access::kReadWrite, key}); }
   bool Grows() const { return false; }

@@ -5,6 +5,8 @@
 
 #include "kv/command.h"
 #include "kv/read.h"
+#include "node/peer/envelope.h"
+#include "tests/support/golden_file.h"
 #include <gtest/gtest.h>
 
 namespace flotilla::kv {
@@ -62,7 +64,7 @@ TEST(ClusterVersion, EachKindNeedsTheVersionOfTheFirstReleaseThatHadIt) {
     // The version of a transaction depends on its body.
     if (kind == 36) command = EncodeCommand({.operation = BeginTxn()});
     if (kind == 37) command = EncodeCommand({.operation = PrepareTxn()});
-    const uint32_t version = kind <= 21 ? 2 : kind <= 44 ? 3 : 4;
+    const uint32_t version = kind <= 21 ? 2 : kind <= 44 ? 3 : kind <= 47 ? 4 : 5;
     EXPECT_EQ(VersionNeededBy(command), version) << kind;
     EXPECT_EQ(VersionNeededBy(command, 2), version) << kind;
   }
@@ -94,6 +96,26 @@ TEST(ClusterVersion, RedisReadsAndCountsOfBytesNeedVersion2) {
   EXPECT_EQ(VersionNeededBy(ReadRequest{.operation = ScanPage{}}), 1);
   EXPECT_EQ(VersionNeededBy(ReadRequest{.operation = ScanPage{.counts_bytes = true}}), 2);
   EXPECT_EQ(VersionNeededBy(ReadRequest{.operation = redis::ReadCall{}}), 2);
+}
+
+TEST(GoldenFormats, KindsOfClusterVersion4) {
+  const std::string command = EncodeCommand(
+      {.operation = DecideTxn{
+           .id = {sharding::Slot(258), 7}, .answer = "a", .shared_answers = {{"t", 2, 1, "r"}}}});
+  EXPECT_EQ(VersionNeededBy(command), 4);
+  std::string bytes = EncodeEntryPayload(WallTime(), {command}, {5, 60, MajorityTime{7, 9}, 4});
+  const sharding::SlotRange slots{sharding::Slot(1), sharding::Slot(2)};
+  for (const ReadOperation& read :
+       std::initializer_list<ReadOperation>{ListLeases{{slots, "k"}}, ListLockQueues{{slots, "k"}},
+                                            AwaitWrites{slots, LogIndex(3), 4}}) {
+    EXPECT_EQ(VersionNeededBy(ReadRequest{.operation = read}), 4);
+    bytes += EncodeReadRequest({.operation = read});
+  }
+  node::EnvelopeWriter envelope;
+  envelope.Add(node::Broadcast{.process = 2, .number = 3, .settled = 1, .payload = "m"}, {});
+  envelope.Add(node::BroadcastAnswer{.process = 2, .number = 3, .payload = "a"}, {});
+  bytes += envelope.Take(4);
+  EXPECT_EQ(tests::ToHex(bytes), tests::ToHex(tests::ReadGoldenFile("version_4.hex")));
 }
 
 }  // namespace

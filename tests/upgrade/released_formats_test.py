@@ -48,8 +48,10 @@ def test_a_test_still_reads_each_golden_file_of_a_release(release: str) -> None:
 @pytest.mark.parametrize("release", RELEASES[1:])
 def test_the_recording_of_a_release_is_as_it_was_first_committed(release: str) -> None:
     """tests/integration/releases/test_released_data.py reads every folder of recordings."""
-    for name in ("answers.json", "backup.tar.xz.base64", "data.tar.xz.base64"):
-        file = f"tests/golden/releases/{release[:7]}/{name}"
+    folder = f"tests/golden/releases/{release[:7]}"
+    later = [path.name for path in (ROOT / folder).glob("*.json")]
+    for name in {"answers.json", "backup.tar.xz.base64", "data.tar.xz.base64", *later}:
+        file = f"{folder}/{name}"
         text = (ROOT / file).read_text()
         if commits := git("log", "--diff-filter=A", "--format=%H", "--", file).split():
             assert text == git("show", f"{commits[-1]}:{file}"), file

@@ -1,5 +1,7 @@
 """The Redis commands that are new since the release with cluster version 3."""
 
+import re
+
 from chaos.drills.stage import require
 from chaos.drills.upgrade.fleet import Fleet
 
@@ -71,4 +73,10 @@ def require_version_4_refused(fleet: Fleet) -> None:
 
 def require_version_4_served(fleet: Fleet) -> None:
     require_replies(fleet, NEED_VERSION_4 + NEED_VERSION_3)
+    # The next call expects the same replies.
+    number = min(fleet.upgraded)
+    for select in ("SELECT 0", "SELECT 1"):
+        keys = re.findall(r"newer/\S+", fleet.redis(number, f"{select}\r\nKEYS newer/*"))
+        reply = fleet.redis(number, f"{select}\r\nDEL {' '.join(keys)}")
+        require(reply.endswith(f":{len(keys)}\r\n"), reply)
     fleet.say("the Redis commands of version 4 are served")

@@ -1,6 +1,7 @@
 """Has the release write each of its formats, and shows that the other build reads them."""
 
 import binascii
+import itertools
 import json
 from typing import Any
 
@@ -10,6 +11,11 @@ from chaos.drills.upgrade.fleet import SHARDS, Fleet
 
 COUNTER = b"old/counter"
 KEYS_IN_ALL_SHARDS = range(8)
+# For each type of version 4, a write and the read that shows it.
+COLLECTIONS = (("RPUSH list-{0} a {0}", "LRANGE list-{0} 0 -1"),
+               ("SADD set-{0} a {0}", "SMISMEMBER set-{0} a b {0}"),
+               ("ZADD zset-{0} 1.5 a 2 {0}", "ZRANGE zset-{0} 0 -1 WITHSCORES"),
+               ("XADD stream-{0} 1-1 field {0}", "XRANGE stream-{0} - +"))
 
 
 class OldData:
@@ -21,6 +27,8 @@ class OldData:
         else:
             expiring = fleet.attempt("put", "old/expiring", "v", "--ttl", "1h")
             require("without times to live" in expiring.stderr, expiring)
+        if fleet.released.version >= 4:
+            self._write_collections()
         self._header = self._open_session()
         self._answer = self._count_once()
         self._token = fleet.call(1, "Scan", start_key=b"old/", end_key=b"old0",
@@ -71,6 +79,17 @@ class OldData:
         require(users, "the release's user is gone")
         return [users, fleet.run("role", "list", "--json")]
 
+    def _write_collections(self) -> None:
+        for database, key in itertools.product((0, 1), KEYS_IN_ALL_SHARDS):
+            for write, _ in COLLECTIONS:
+                reply = self._fleet.redis(1, f"SELECT {database}\r\n{write.format(key)}")
+                require("\n-" not in reply, reply)
+
+    def _read_collections(self) -> list[str]:
+        return [self._fleet.redis(2, f"SELECT {database}\r\n{read.format(key)}")
+                for database, key in itertools.product((0, 1), KEYS_IN_ALL_SHARDS)
+                for _, read in COLLECTIONS]
+
     def _open_session(self) -> dict[str, object]:
         shard = 1 + binascii.crc_hqx(COUNTER, 0) % RING_SLOTS * SHARDS // RING_SLOTS
         node = min(self._fleet.holders()[shard])
@@ -87,4 +106,5 @@ class OldData:
         require(len(rows) == 2902, f"{len(rows)} of the release's rows are there")
         return [rows, [row.key for page in pages for row in page.rows],
                 fleet.run("op", "show", 1, "--json"),
-                self._read_rows_of_version_2() if fleet.released.version >= 2 else []]
+                self._read_rows_of_version_2() if fleet.released.version >= 2 else [],
+                self._read_collections() if fleet.released.version >= 4 else []]

@@ -32,6 +32,8 @@ def try_redis_of_version_3(fleet: Fleet, number: int) -> list[str]:
 
 def require_version_kept(fleet: Fleet) -> None:
     require_gauges(fleet, fleet.released.version)
+    if fleet.released.version >= 4 and fleet.upgraded != fleet.nodes.keys():
+        newer_redis.require_version_4_served(fleet)
     if fleet.released.version == 3:
         newer_redis.require_version_4_refused(fleet)
     if fleet.released.version == 2:

@@ -7,6 +7,7 @@ CONTRIBUTING.md says how to record one.
 import base64
 import concurrent.futures
 import contextlib
+import hashlib
 import io
 import json
 import pathlib
@@ -34,6 +35,12 @@ WATCH = "watch --prefix live/watched/ --json --cursor-file"
 TTL_DAYS = 30_000
 ADMINISTRATOR = "FLOTILLA_USER=root FLOTILLA_PASSWORD=password-of-root"
 LOGIN = [("authorization", "Basic " + base64.b64encode(b"root:password-of-root").decode())]
+
+DATABASES = (0, 1)
+# A small collection lies in its key's row, and a large one in a tree of pages.
+SIZES = {"small": 3, "large": 600}
+READS = ("HGETALL @hash", "LRANGE @list 0 -1", "SORT @set ALPHA", "ZRANGE @zset 0 -1 WITHSCORES",
+         "XRANGE @stream - +", "GET @string", "EXISTS @dropped")
 
 
 class Store(Shell):
@@ -136,6 +143,64 @@ def answers_of(store: Store, sessions: dict[str, str]) -> dict[str, Any]:
     return answers
 
 
+def write_collections(store: Store, age: str) -> str:
+    """Returns the token of a cluster-wide session that has made one write."""
+    redis = store.redis()
+    for database in DATABASES:
+        commands: list[list[object]] = [["SELECT", database]]
+        for size, count in SIZES.items():
+            key, members = f"live/{age}/{size}-", [f"{database}-member-{i}" for i in range(count)]
+            scored = [word for i, member in enumerate(members) for word in (i / 4, member)]
+            commands += [
+                ["HSET", key + "hash", *scored], ["RPUSH", key + "list", *members],
+                ["SADD", key + "set", *members], ["ZADD", key + "zset", *scored],
+                *(["XADD", key + "stream", f"{i}-1", "f", one] for i, one in enumerate(members, 1)),
+                ["SETBIT", key + "string", count, 1],
+                ["LPOP", key + "list"], ["SREM", key + "set", members[1]],
+                ["ZPOPMAX", key + "zset"], ["XDEL", key + "stream", f"{count}-1"],
+                ["EXPIRE", key + "zset", TTL_DAYS * 86_400],
+                ["COPY", key + "list", key + "dropped"], ["DEL", key + "dropped"]]
+        assert [reply for reply in redis.pipeline(commands) if reply.startswith(b"-")] == []
+    store.administer(f"role grant {age} --database {DATABASES[-1]} --read live/{age}/")
+    request = api.kv.OpenSessionRequest(all_shards=True)
+    token: str = store.node.kv.OpenSession(request, timeout=5, metadata=LOGIN).session_token.hex()
+    assert not store.increment(token, f"{age}-wide").replayed
+    return token
+
+
+def collections_of(store: Store) -> dict[str, str]:
+    def digest(reply: bytes) -> str:
+        return reply.decode("latin-1") if len(reply) < 80 else hashlib.sha256(reply).hexdigest()
+
+    answers = {}
+    for age in ("early", "late"):
+        for database in DATABASES:
+            # The user of that age may read only the last database.
+            redis = store.redis(age if database == DATABASES[-1] else "root")
+            assert redis("SELECT", database) == b"+OK\r\n"
+            for size in SIZES:
+                for read in READS:
+                    words = read.replace("@", f"live/{age}/{size}-").split()
+                    reply = redis(*words)
+                    assert not reply.startswith(b"-"), reply
+                    answers[f"{database}: {' '.join(words)}"] = digest(reply)
+                assert int(redis("TTL", f"live/{age}/{size}-zset")[1:]) > 0
+    return answers
+
+
+def check_collections(store: Store, recording: pathlib.Path, is_restored: bool) -> None:
+    """Releases before 0.4.0 had only strings and hashes, one database, and sessions of a shard."""
+    if (recording / "collections.json").exists():
+        recorded = json.loads((recording / "collections.json").read_text())
+        assert collections_of(store) == recorded["replies"]
+        for age, token in recorded["sessions"].items():
+            # A restore ends the cluster-wide sessions.
+            assert is_restored or store.increment(token, f"{age}-wide").replayed
+            # A stream remembers the id of its deleted last entry.
+            refused = store.redis()("XADD", f"live/{age}/small-stream", "3-1", "f", "v")
+            assert b"equal or smaller" in refused
+
+
 def leave_lease_and_history(store: Store) -> dict[str, Any]:
     lease = store.administer("lease grant live/leased --ttl 1h").strip()
     store.administer(f"lease put {lease} live/leased v")
@@ -204,18 +269,21 @@ def record(store: Store, recording: pathlib.Path) -> None:
     store.run("flotilla user add root --role admin <<< password-of-root")
     store.administer("auth enable")
     sessions = {"early": write_rows(store, "early")}
+    wide_sessions = {"early": write_collections(store, "early")}
     redis = store.redis()
 
     def push_out_of_log() -> bool:
         for key in ("{n}ballast", "{a}ballast"):  # one in each shard
             assert redis("SET", key, "x" * 300_000) == b"+OK\r\n"
             assert redis("DEL", key) == b":1\r\n"
-        return not is_logged(b"early-value")
+        return not is_logged(b"early-value") and not is_logged(b"live/early/")
 
     wait_until(push_out_of_log, "the log has dropped the early rows")
     store.administer("backup create backup")
     store.administer("shard split 2")
     sessions["late"] = write_rows(store, "late")
+    wide_sessions["late"] = write_collections(store, "late")
+    collections = {"sessions": wide_sessions, "replies": collections_of(store)}
     unfinished = leave_lease_and_history(store)
     answers = answers_of(store, sessions)
     with transactions_until_killed(store) as unfinished["acknowledged"]:
@@ -224,6 +292,7 @@ def record(store: Store, recording: pathlib.Path) -> None:
     recording.mkdir()
     (recording / "answers.json").write_text(json.dumps(answers, indent=1) + "\n")
     (recording / "unfinished.json").write_text(json.dumps(unfinished, indent=1) + "\n")
+    (recording / "collections.json").write_text(json.dumps(collections, indent=1) + "\n")
     pack(store.node.data, recording / "data.tar.xz.base64")
     pack(store.folder / "backup", recording / "backup.tar.xz.base64")
 
@@ -234,6 +303,7 @@ def check_data_folder(recording: pathlib.Path, make_store: MakeStore, folder: pa
     store.wait_until_listed()
     recorded = json.loads((recording / "answers.json").read_text())
     assert answers_of(store, recorded["sessions"]) == recorded
+    check_collections(store, recording, is_restored=False)
     # Only a minute of an outage counts against a time to live.
     for row in recorded["rows"]:
         if "expire_time_ms" in row:
@@ -253,6 +323,7 @@ def check_backup(recording: pathlib.Path, make_store: MakeStore, folder: pathlib
     store.administer("backup restore backup")
     recorded = json.loads((recording / "answers.json").read_text())
     assert answers_of(store, recorded["sessions"]) == recorded
+    check_collections(store, recording, is_restored=True)
     check_unfinished_work(store, recording, is_restored=True)
 
 
@@ -287,6 +358,9 @@ def test_the_backup_of_a_release_is_extended_and_pruned(
         recording: pathlib.Path, make_store: MakeStore, tmp_path: pathlib.Path) -> None:
     unpack(recording / "data.tar.xz.base64", tmp_path / "old/node1/data")
     unpack(recording / "backup.tar.xz.base64", tmp_path / "backup")
+    # The tables still hold the deleted values that pushed the early rows out of the log.
+    tables = (tmp_path / "backup/tables").iterdir()
+    ballast = sum(table.read_bytes().count(b"x" * 1000) * 1000 for table in tables)
     old = make_store(tmp_path / "old")
     old.wait_until_listed()
     old.administer("put added v")
@@ -294,12 +368,13 @@ def test_the_backup_of_a_release_is_extended_and_pruned(
     # The first point that stays is the release's own.
     pruned = json.loads(old.administer("backup prune ../backup --keep-last 2 --json"))
     assert pruned["removed_points"] == 1
-    assert pruned["removed_bytes"] - pruned["written_bytes"] > 3_000_000
+    assert pruned["removed_bytes"] - pruned["written_bytes"] > 0.9 * ballast > 1_000_000
     new = make_store(tmp_path / "new")
     new.administer("backup restore ../backup")
     new.administer("del added")
     recorded = json.loads((recording / "answers.json").read_text())
     assert answers_of(new, recorded["sessions"]) == recorded
+    check_collections(new, recording, is_restored=True)
 
 
 def test_recording(make_store: MakeStore, tmp_path: pathlib.Path) -> None:

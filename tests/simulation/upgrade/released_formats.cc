@@ -16,13 +16,14 @@ namespace {
 
 // The greatest number that each released cluster version knows.
 using Released = std::array<uint8_t, kv::kNewestClusterVersion - 1>;
-constexpr Released kEnvelopeItems = {22, 24, 34};
-constexpr Released kOperationTags = {15, 21, 44};
-constexpr Released kResultCodes = {13, 14, 21};
-constexpr Released kPayloadVersions = {1, 2, 3};
-constexpr Released kAppliedRowVersions = {2, 3, 7};
-constexpr Released kShardRowVersions = {2, 3, 3};
-constexpr Released kFirstVersionOnly = {1, 1, 1};
+constexpr Released kEnvelopeItems = {22, 24, 34, 43};
+constexpr Released kOperationTags = {15, 21, 44, 47};
+constexpr Released kResultCodes = {13, 14, 21, 21};
+constexpr Released kPayloadVersions = {1, 2, 3, 4};
+constexpr Released kAppliedRowVersions = {2, 3, 7, 8};
+constexpr Released kShardRowVersions = {2, 3, 3, 3};
+constexpr Released kChargedRowVersions = {1, 1, 1, 2};  // of rows that can name a user
+constexpr Released kFirstVersionOnly = {1, 1, 1, 1};
 
 uint32_t FirstWith(const Released& released, uint8_t number) {
   return 1 + std::ranges::count_if(released, [number](uint8_t last) { return last < number; });
@@ -38,16 +39,20 @@ uint32_t FirstWithHeader(const Released& released, std::string_view bytes) {
 // The head is read here, so that a wrong tag table in the store shows.
 uint32_t VersionOfCommand(std::string_view command) {
   constexpr int kNumbersOfASession = 5;
+  constexpr uint64_t kUserFollows = 1;
   Decoder in(command);
   in.Fixed8();
   const uint32_t of_format = FirstWith(kFirstVersionOnly, in.Fixed8());
+  in.Fixed8();  // the header's flags
   const uint64_t keyspace = in.Varint();
   const uint32_t of_named = keyspace == kv::kSystemKeyspace ? 2 : 4;
   const uint32_t of_keyspace = keyspace == 0 ? 1 : of_named;
-  in.Varint();
+  const uint64_t extension = in.Varint();
+  if (extension == kUserFollows) in.String();
+  const uint32_t of_extension = extension == 0 ? 1 : extension == kUserFollows ? 4 : 5;
   for (int left = in.Fixed8() == 0 ? 0 : kNumbersOfASession; left > 0; --left) in.Varint();
   const uint32_t of_tag = FirstWith(kOperationTags, in.Fixed8());
-  return std::max({of_format, of_keyspace, of_tag, kv::VersionNeededBy(command)});
+  return std::max({of_format, of_keyspace, of_extension, of_tag, kv::VersionNeededBy(command)});
 }
 
 uint32_t VersionOfRecord(const sharding::NodeRecord& record) {
@@ -117,6 +122,7 @@ uint32_t VersionOfRow(std::string_view key, std::string_view value) {
   if (key.front() == 0x16 && kv::DecodeDroppedPages(value).has_value()) return 4;
   switch (key.front()) {
     case 0x02:  // a session
+      return FirstWithHeader(kChargedRowVersions, value);
     case 0x10:  // a key
       return std::max<uint32_t>(FirstWithHeader(kFirstVersionOnly, value), is_hash ? 2 : 1);
     case 0x14:  // a deadline
@@ -125,11 +131,18 @@ uint32_t VersionOfRow(std::string_view key, std::string_view value) {
       return 2;
     case 0x01:  // a transaction or a hold
     case 0x12:  // a lease
-    case 0x13:  // a change
     case 0x18:  // a kept range
+      return std::max<uint32_t>(FirstWithHeader(kChargedRowVersions, value), 3);
+    case 0x13:  // a change
       return std::max<uint32_t>(FirstWithHeader(kFirstVersionOnly, value), 3);
     case 0x17:  // the owner of a hash
       return 3;
+    case 0x03:  // a watermark of cluster-wide sessions
+    case 0x19:  // the usage of leases
+    case 0x1a:  // a saved change
+      return std::max<uint32_t>(FirstWithHeader(kFirstVersionOnly, value), 4);
+    case 0x1b:  // the deadline of a lease
+      return 4;
     default:
       return kv::kNewestClusterVersion;
   }
