@@ -30,7 +30,9 @@ absl::Status SessionMerge::AddRow(std::string_view key, std::string_view value) 
   FLOTILLA_ASSIGN_OR_RETURN(const kv::SessionRow row, kv::DecodeSessionRow(value));
   kv::RestorePage::Session& copy = sessions_[id.token][shards_.size() - 1];
   copy.acknowledged_below = std::max(copy.acknowledged_below, row.acknowledged_below);
-  copy.answers += row.answers;
+  // The cluster that takes the backup may be below version 5.
+  FLOTILLA_ASSIGN_OR_RETURN(const std::string answers, kv::WithoutFingerprints(row.answers));
+  copy.answers += answers;
   return absl::OkStatus();
 }
 

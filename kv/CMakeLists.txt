@@ -68,6 +68,7 @@ flotilla_library(kv
     rows/replica_rows.cc
     rows/rows.cc
     rows/txn_rows.cc
+    sessions/fingerprint.cc
     sessions/sessions.cc
   HEADERS
     applied_state.h
@@ -148,6 +149,7 @@ flotilla_library(kv
     rows/reaper.h
     rows/rows.h
     rows/txn_rows.h
+    sessions/fingerprint.h
     sessions/sessions.h
   DEPS
     absl::flat_hash_map

@@ -32,7 +32,8 @@ enum Field : uint64_t {
   kHasSlotRange = 1 << 8,
   kHasRows = 1 << 9,
   kHasVotes = 1 << 10,
-  kAllFields = (1 << 11) - 1,
+  kHasFingerprint = 1 << 11,
+  kAllFields = (1 << 12) - 1,
 };
 
 uint64_t FieldsOf(const CommandResult& result) {
@@ -48,6 +49,7 @@ uint64_t FieldsOf(const CommandResult& result) {
   if (result.slot_range.has_value()) fields |= kHasSlotRange;
   if (!result.rows.empty()) fields |= kHasRows;
   if (!result.votes.empty()) fields |= kHasVotes;
+  if (result.fingerprint != 0) fields |= kHasFingerprint;
   return fields;
 }
 
@@ -69,6 +71,7 @@ void PutBody(std::string& out, const CommandResult& result) {
   FLOTILLA_CHECK_LE(result.rows.size(), 1U);
   if ((fields & kHasRows) != 0) PutRow(out, &result.rows.front());
   if ((fields & kHasVotes) != 0) FieldWriter{out}(result.votes);
+  if ((fields & kHasFingerprint) != 0) PutFixed32(out, result.fingerprint);
 }
 
 enum class Level { kTop, kNested };
@@ -106,6 +109,10 @@ CommandResult TakeBody(Decoder& in, Level level) {
     result.rows.push_back(std::move(row).value_or(Row()));
   }
   if ((fields & kHasVotes) != 0) FieldReader{in}(result.votes);
+  if ((fields & kHasFingerprint) != 0) {
+    result.fingerprint = in.Fixed32();
+    if (result.fingerprint == 0 || level == Level::kNested) in.Fail();
+  }
   result.conditions_held = (fields & kConditionsHeld) != 0;
   result.replayed = (fields & kReplayed) != 0;
   return result;
@@ -159,6 +166,8 @@ std::string_view ToString(ResultCode code) {
       return "too many locks";
     case ResultCode::kPrepared:
       return "prepared";
+    case ResultCode::kSequenceReused:
+      return "sequence reused";
   }
   return kUnknownCode;
 }

@@ -51,6 +51,8 @@ enum class ResultCode : uint8_t {
   kTooManyLocks = 20,  // the shard holds as many locks and intents as it may; try again
   // For a coordinator: the shard has locked its part of a transaction, and has voted.
   kPrepared = 21,
+  // The session has the answer to a different write under this sequence number.
+  kSequenceReused = 22,
 };
 std::string_view ToString(ResultCode code);
 // Whether a session records a result with this code.
@@ -97,6 +99,9 @@ struct CommandResult {
   std::string session_token;
   // This is the recorded answer to an earlier attempt; the write did not run again.
   bool replayed = false;
+  // Of the write, while a session stores this answer (kv/sessions/fingerprint.h). 0: it has none,
+  // and goes to any write with its sequence number.
+  uint32_t fingerprint = 0;
   // The steps of a transaction across shards have one. A vector keeps other results small.
   std::vector<Vote> votes{};
 

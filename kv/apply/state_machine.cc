@@ -29,6 +29,7 @@
 #include "kv/rows/reaper.h"
 #include "kv/rows/rows.h"
 #include "kv/rows/txn_rows.h"
+#include "kv/sessions/fingerprint.h"
 #include "kv/sessions/sessions.h"
 #include "kv/typed_results.h"
 #include "raft/message_codec.h"
@@ -98,6 +99,7 @@ class KvStateMachine final : public StateMachine {
                                              Scope scope);
   absl::StatusOr<CommandResult> ApplyInSession(const Command& command, Role role, uint32_t position,
                                                Scope scope);
+  CommandResult Replay(CommandResult answer, const Command& command) const;
   ResultCode WhyUnknown(const SessionToken& session) const;
   bool Owns(const Command& command) const;
   CommandScope ScopeOf(uint32_t keyspace, uint64_t& revision, Scope scope);
@@ -324,10 +326,7 @@ absl::StatusOr<CommandResult> KvStateMachine::ApplyInSession(const Command& comm
   // A retry gets its recorded answer, even from a shard that has lost the slot since.
   FLOTILLA_ASSIGN_OR_RETURN(std::optional<CommandResult> answer,
                             sessions_.FindAnswer(*session, identity.sequence, scope.rows, budget_));
-  if (answer.has_value()) {
-    answer->replayed = true;
-    return *std::move(answer);
-  }
+  if (answer.has_value()) return Replay(*std::move(answer), command);
   if (identity.sequence < session->acknowledged_below()) {
     return CommandResult{.code = ResultCode::kSequenceForgotten};
   }
@@ -340,8 +339,21 @@ absl::StatusOr<CommandResult> KvStateMachine::ApplyInSession(const Command& comm
   if (!has_room) return CommandResult{.code = ResultCode::kWindowFull};
 
   FLOTILLA_ASSIGN_OR_RETURN(CommandResult result, ApplyToKeys(command, scope));
-  if (IsRecorded(result.code)) sessions_.Record(session, identity.sequence, result);
+  if (!IsRecorded(result.code)) return result;
+  if (cluster_version_ >= kVersionWithCommandChecks) result.fingerprint = FingerprintOf(command);
+  sessions_.Record(session, identity.sequence, result);
+  result.fingerprint = 0;
   return result;
+}
+
+CommandResult KvStateMachine::Replay(CommandResult answer, const Command& command) const {
+  const uint32_t recorded = std::exchange(answer.fingerprint, 0);
+  if (recorded != 0 && recorded != FingerprintOf(command)) {
+    // Only the key's owner can tell that this write has not been applied.
+    return {.code = Owns(command) ? ResultCode::kSequenceReused : ResultCode::kWrongShard};
+  }
+  answer.replayed = true;
+  return answer;
 }
 
 ResultCode KvStateMachine::WhyUnknown(const SessionToken& session) const {

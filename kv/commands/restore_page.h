@@ -95,7 +95,7 @@ struct RestorePage {
     codec(self.epoch, self.revision, self.fields, self.keys, self.sessions);
   }
   void Validate(Validator& check) const;  // in kv/restore/, because it decodes rows
-  static constexpr uint32_t kNewestVersion = 4;
+  static constexpr uint32_t kNewestVersion = 5;
   uint32_t VersionNeeded() const;
 };
 

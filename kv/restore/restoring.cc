@@ -147,6 +147,11 @@ bool NeedsVersion4(const RestorePage& page, const Limits& limits) {
 }
 
 uint32_t RestorePage::VersionNeeded() const {
+  // A restore removes the fingerprints, but the tool of release 0.4.0 passes them on unread.
+  const auto has_fingerprints = [](const Session& session) {
+    return WithoutFingerprints(session.answers).value_or(session.answers) != session.answers;
+  };
+  if (std::ranges::any_of(sessions, has_fingerprints)) return kVersionWithCommandChecks;
   return std::ranges::any_of(keys, IsTreeType, &Key::type) ? kVersionWithCollections : 1;
 }
 

@@ -379,4 +379,15 @@ absl::StatusOr<CommandResult> DecodeAnswer(std::string_view answers, const Store
   return DecodeResult(result);
 }
 
+absl::StatusOr<std::string> WithoutFingerprints(std::string_view answers) {
+  FLOTILLA_ASSIGN_OR_RETURN(const std::vector<StoredAnswer> listed, ListAnswers(answers));
+  std::string out;
+  for (const StoredAnswer& answer : listed) {
+    FLOTILLA_ASSIGN_OR_RETURN(CommandResult result, DecodeAnswer(answers, answer));
+    result.fingerprint = 0;
+    AppendAnswer(out, answer.sequence, result);
+  }
+  return out;
+}
+
 }  // namespace flotilla::kv

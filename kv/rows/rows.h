@@ -187,6 +187,8 @@ void AppendAnswer(std::string& answers, uint64_t sequence, const CommandResult& 
 absl::StatusOr<std::vector<StoredAnswer>> ListAnswers(std::string_view answers);
 // kDataLoss unless an answer to `sequence` begins at the offset.
 absl::StatusOr<CommandResult> DecodeAnswer(std::string_view answers, const StoredAnswer& answer);
+// Returns the same answers as a cluster below version 5 stores them.
+absl::StatusOr<std::string> WithoutFingerprints(std::string_view answers);
 
 }  // namespace flotilla::kv
 

@@ -2,10 +2,13 @@
 
 #include <algorithm>
 #include <chrono>
+#include <string>
 #include <utility>
 
 #include "base/check.h"
 #include "base/limit.h"
+#include "kv/cluster_version.h"
+#include "kv/sessions/fingerprint.h"
 #include "kv/typed_results.h"
 #include "node/api/errors.h"
 #include "sharding/slot_cover.h"
@@ -42,17 +45,33 @@ Error FailureOfPrepare(Error error) {
   return error;
 }
 
-std::vector<kv::SessionAnswer> AnswersFor(const std::vector<kv::WriteIdentity>& callers,
-                                          const std::vector<kv::CommandResult>& results) {
-  std::vector<kv::SessionAnswer> answers;
-  for (size_t i = 0; i < results.size(); ++i) {
-    const auto& [session, sequence, acknowledged_below] = callers[i];
-    if (!session.has_value()) continue;
-    answers.push_back({kv::EncodeSessionToken(*session), sequence, acknowledged_below,
-                       kv::EncodeResult(results[i])});
+// Encodes the answers to one commit as sessions store them.
+struct AnswerEncoder {
+  uint32_t cluster_version = 0;
+  uint32_t keyspace = 0;
+
+  std::string Encode(kv::CommandResult answer, const kv::TxnBody& body) const {
+    if (cluster_version >= kv::kVersionWithCommandChecks) {
+      answer.fingerprint = kv::FingerprintOf(keyspace, body);
+    }
+    return kv::EncodeResult(answer);
   }
-  return answers;
-}
+
+  std::vector<kv::SessionAnswer> EncodeShares(const kv::CommandResult& answer,
+                                              const kv::TxnBody& body,
+                                              const std::vector<kv::WriteIdentity>& callers) const {
+    const std::vector<uint32_t>& shares = *body.shares;
+    std::vector<kv::CommandResult> results = DivideAnswer(answer, shares);
+    std::vector<kv::SessionAnswer> answers;
+    for (size_t i = 0, first = 0; i < results.size(); first += shares[i++]) {
+      const auto& [session, sequence, acknowledged_below] = callers[i];
+      if (!session.has_value()) continue;
+      answers.push_back({kv::EncodeSessionToken(*session), sequence, acknowledged_below,
+                         Encode(std::move(results[i]), body.Slice(first, shares[i]))});
+    }
+    return answers;
+  }
+};
 
 }  // namespace
 
@@ -184,13 +203,15 @@ void Coordinator::Decide(const kv::TxnId& id, Attempt attempt) {
   FLOTILLA_CHECK(prepares.empty() ||
                  (answer.code == kv::ResultCode::kOk && answer.conditions_held));
   // Only a session needs the answer in the log, where the values of a read would fill the disk.
-  kv::DecideTxn decide{id,
-                       attempt.call->has_session ? kv::EncodeResult(answer) : kv::EncodeResult({}),
-                       std::move(prepares)};
+  const Call& asked = *attempt.call;
+  const AnswerEncoder encoder{context_.cluster_version,
+                              kv::KeyspaceOf(View(asked.write.request.command))};
+  kv::DecideTxn decide{
+      id, asked.has_session ? encoder.Encode(answer, asked.body) : kv::EncodeResult({}),
+      std::move(prepares)};
   size_t bytes = decide.answer.size();
-  if (!attempt.call->callers.empty()) {
-    decide.shared_answers =
-        AnswersFor(attempt.call->callers, DivideAnswer(answer, *attempt.call->body.shares));
+  if (!asked.callers.empty()) {
+    decide.shared_answers = encoder.EncodeShares(answer, asked.body, asked.callers);
     for (const kv::SessionAnswer& one : decide.shared_answers) bytes += one.result.size();
   }
   // A batch of deletes has a few bytes of answer for each key, and must always pass.

@@ -20,7 +20,7 @@ class SessionMergeTest : public testing::Test {
   }
   void AddAnswer(const kv::SessionToken& token, uint64_t sequence, uint64_t acknowledged_below) {
     std::string answers;
-    kv::AppendAnswer(answers, sequence, {});
+    kv::AppendAnswer(answers, sequence, {.fingerprint = 7});
     const std::string row =
         kv::EncodeSessionRow({.acknowledged_below = acknowledged_below, .answers = answers});
     ASSERT_TRUE(merge_.AddRow(kv::SessionRowKey(token, LogIndex(20)), row).ok());
@@ -39,6 +39,12 @@ TEST_F(SessionMergeTest, AShardThatTakesBothHalvesHasTheAnswersOfBoth) {
   EXPECT_EQ(sessions[0].acknowledged_below, 5);
   EXPECT_EQ(kv::ListAnswers(sessions[0].answers)->size(), 2);
   EXPECT_EQ(merge_.For(kLow).at(0).acknowledged_below, 3);
+}
+
+TEST_F(SessionMergeTest, AnswersLoseTheirFingerprintsSoThatAnOlderClusterTakesThem) {
+  AddParent();
+  AddAnswer(kBeforeSplit, 7, 3);
+  EXPECT_EQ(kv::DecodeAnswer(merge_.For(kLow).at(0).answers, {.sequence = 7})->fingerprint, 0);
 }
 
 TEST_F(SessionMergeTest, ASessionThatOneHalfForgotStaysAwayFromItsSlots) {

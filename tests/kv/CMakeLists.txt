@@ -10,6 +10,7 @@ flotilla_test(kv
     entry_budget_test.cc
     expiry_test.cc
     fair_shares_test.cc
+    fingerprint_test.cc
     golden_codecs.h
     history_test.cc
     leases_test.cc

@@ -64,6 +64,11 @@ struct Failure {
   const char* message;
 };
 
+// The messages below state these limits.
+static_assert(kv::kMaxRowsCounted == 10'000);
+static_assert(kv::kMaxLeasesPerShard == 100'000 && kv::kMaxLeasedKeyBytesPerShard == 64 << 20);
+static_assert(kv::kMaxKeysPerLease == 256);
+
 Failure FailureOf(kv::ResultCode code) {
   using Code = absl::StatusCode;
   switch (code) {
@@ -74,7 +79,6 @@ Failure FailureOf(kv::ResultCode code) {
       return {Code::kOutOfRange, v1::REASON_NUMBER_OVERFLOW, v1::OUTCOME_NOT_APPLIED,
               "the result does not fit a signed 64-bit integer"};
     case kv::ResultCode::kTooLarge:
-      static_assert(kv::kMaxRowsCounted == 10'000);
       return {Code::kFailedPrecondition, v1::REASON_VALUE_TOO_LARGE, v1::OUTCOME_NOT_APPLIED,
               "the value would exceed max-value-size, or the transaction reads or rewrites too "
               "many bytes, or counts more than 10,000 rows in one shard; docs/limitations.md "
@@ -89,6 +93,10 @@ Failure FailureOf(kv::ResultCode code) {
     case kv::ResultCode::kSequenceForgotten:
       return {Code::kFailedPrecondition, v1::REASON_SEQUENCE_FORGOTTEN, v1::OUTCOME_NOT_APPLIED,
               "the sequence number was acknowledged, so its answer is gone"};
+    case kv::ResultCode::kSequenceReused:
+      return {Code::kInvalidArgument, v1::REASON_INVALID_REQUEST, v1::OUTCOME_NOT_APPLIED,
+              "the session has used this sequence number for a different write; give each write "
+              "its own number, and do not share a session between processes, such as after fork"};
     case kv::ResultCode::kWindowFull:
       return {Code::kResourceExhausted, v1::REASON_SESSION_WINDOW_FULL, v1::OUTCOME_NOT_APPLIED,
               "too many unacknowledged answers in the session; raise acknowledged_below"};
@@ -112,13 +120,10 @@ Failure FailureOf(kv::ResultCode code) {
       return {Code::kNotFound, v1::REASON_LEASE_NOT_FOUND, v1::OUTCOME_NOT_APPLIED,
               "the lease has run out or was revoked"};
     case kv::ResultCode::kTooManyLeases:
-      static_assert(kv::kMaxLeasesPerShard == 100'000 &&
-                    kv::kMaxLeasedKeyBytesPerShard == 64 << 20);
       return {Code::kResourceExhausted, v1::REASON_QUOTA_EXCEEDED, v1::OUTCOME_NOT_APPLIED,
               "this user has used up its share of the shard's 100,000 leases, or of the 64 MiB for "
               "the names of their keys; flotilla lease list shows who holds them"};
     case kv::ResultCode::kTooManyLeasedKeys:
-      static_assert(kv::kMaxKeysPerLease == 256);
       return {Code::kResourceExhausted, v1::REASON_QUOTA_EXCEEDED, v1::OUTCOME_NOT_APPLIED,
               "the lease has reached its limit of 256 keys"};
     case kv::ResultCode::kTooManyLocks:

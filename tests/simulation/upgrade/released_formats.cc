@@ -55,6 +55,12 @@ uint32_t VersionOfCommand(std::string_view command) {
   return std::max({of_format, of_keyspace, of_extension, of_tag, kv::VersionNeededBy(command)});
 }
 
+uint32_t VersionOfSessionRow(std::string_view row) {
+  const std::string_view answers = kv::DecodeSessionRow(row).value().answers;
+  const bool has_fingerprints = kv::WithoutFingerprints(answers).value() != answers;
+  return has_fingerprints ? 5 : FirstWithHeader(kChargedRowVersions, row);
+}
+
 uint32_t VersionOfRecord(const sharding::NodeRecord& record) {
   if (!record.redis_cluster_address.empty() || !record.host.empty()) return 3;
   return record.redis_address.empty() ? 1 : 2;
@@ -122,7 +128,7 @@ uint32_t VersionOfRow(std::string_view key, std::string_view value) {
   if (key.front() == 0x16 && kv::DecodeDroppedPages(value).has_value()) return 4;
   switch (key.front()) {
     case 0x02:  // a session
-      return FirstWithHeader(kChargedRowVersions, value);
+      return VersionOfSessionRow(value);
     case 0x10:  // a key
       return std::max<uint32_t>(FirstWithHeader(kFirstVersionOnly, value), is_hash ? 2 : 1);
     case 0x14:  // a deadline
