@@ -63,6 +63,7 @@ flotilla_library(client_core
     shell/handles/observer.cc
     shell/handles/transact_workers.cc
     shell/handles/watch_state.cc
+    shell/handles/forks.cc
     shell/handles/future.cc
     shell/scan.cc
     shell/transact/attempt_queue.cc
@@ -111,6 +112,7 @@ flotilla_library(client_core
     routing/route_table.h
     shell/handles/blocking.h
     shell/handles/coordinator.h
+    shell/handles/forks.h
     shell/handles/lease_state.h
     shell/handles/lock_wait.h
     shell/handles/mirror_state.h

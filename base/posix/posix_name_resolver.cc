@@ -115,7 +115,13 @@ class SystemResolver final : public NameResolver, private NameLookup {
 }  // namespace
 
 NameResolver& SystemNames() {
-  static auto* const kNames = new SystemResolver;
+  // The child of a fork lacks the threads that would finish the look-ups, or release the lock. So
+  // it starts afresh, without running the destructor.
+  static SystemResolver* const kNames = [] {
+    static auto* const kResolver = new SystemResolver;
+    ::pthread_atfork(nullptr, nullptr, [] { std::construct_at(kResolver); });
+    return kResolver;
+  }();
   return *kNames;
 }
 

@@ -35,10 +35,15 @@ std::string EndpointOf(const ClusterStatus& cluster, uint64_t node) {
   return "";
 }
 
+// Whether the cause lies with the caller, so that waiting does not help.
+bool IsDenial(const Status& status) {
+  return status.code() == StatusCode::kUnauthenticated ||
+         status.reason() == reason::kHandshakeFailed || status.reason() == reason::kForked;
+}
+
 std::optional<Status> DenialIn(const ClusterStatus& cluster) {
   for (const NodeStatus& node : cluster.nodes) {
-    if (node.status.code() == StatusCode::kUnauthenticated) return node.status;
-    if (node.status.reason() == reason::kHandshakeFailed) return node.status;
+    if (IsDenial(node.status)) return node.status;
   }
   const auto is_peer_port = [](const NodeStatus& node) {
     return node.status.message().find("its peer port") != std::string::npos;
@@ -116,8 +121,7 @@ ClusterAdmin::ClusterAdmin(AdminOptions options, std::unique_ptr<AdminChannel> c
 
 Status ClusterAdmin::WaitBeforePoll(const StallTimer& timer, uint64_t shard,
                                     const std::string& what) {
-  if (timer.last_error.code() == StatusCode::kUnauthenticated) return timer.last_error;
-  if (timer.last_error.reason() == reason::kHandshakeFailed) return timer.last_error;
+  if (IsDenial(timer.last_error)) return timer.last_error;
   if (channel_->Now() >= timer.until) {
     if (timer.last_error.ok()) return Status(StatusCode::kDeadlineExceeded, "gave up: " + what);
     Status::Fields fields;

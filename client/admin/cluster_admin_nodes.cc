@@ -120,6 +120,9 @@ Status ClusterAdmin::AwaitEmptyNode(uint64_t node) {
   std::optional<MonoTime> empty_since;
   while (true) {
     const ClusterStatus cluster = channel_->Describe();
+    for (const NodeStatus& asked : cluster.nodes) {
+      if (asked.status.reason() == reason::kForked) return asked.status;
+    }
     const std::optional<ClusterNode> now = FindMember(cluster, node);
     const bool knows = cluster.directory().from_leader && cluster.knows_all_shards();
     std::string what = "some shards are on nodes that do not answer";

@@ -9,6 +9,7 @@
 #include "client/calls/timeouts.h"
 #include "client/endpoints.h"
 #include "client/shell/grpc_cluster.h"
+#include "client/shell/handles/forks.h"
 #include <grpcpp/client_context.h>
 
 namespace flotilla::client {
@@ -22,6 +23,7 @@ StatusOr<AnyNode> AnyNode::Of(std::string_view endpoints, const AdminOptions& op
 }
 
 Status AnyNode::Call(const Try& call) const {
+  if (IsForkedChild()) return ForkedStatus();
   const auto try_timeout = std::min<std::chrono::milliseconds>(timeout, std::chrono::seconds(8));
   const auto deadline = std::chrono::steady_clock::now() + timeout;
   Status telling;

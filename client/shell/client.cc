@@ -23,6 +23,7 @@
 #include "client/shell/grpc_watch_channel.h"
 #include "client/shell/handles/blocking.h"
 #include "client/shell/handles/coordinator.h"
+#include "client/shell/handles/forks.h"
 #include "client/shell/handles/transact_workers.h"
 #include "client/shell/request_rules.h"
 #include "client/shell/ttl_checks.h"
@@ -71,11 +72,10 @@ client::CoreOptions CoreOptionsOf(const ClientOptions& options,
   return core;
 }
 
-}  // namespace
-
-class Client::Impl {
+class RunningClient {
  public:
-  Impl(const ClientOptions& options, std::vector<std::string> endpoints, client::Login login)
+  RunningClient(const ClientOptions& options, std::vector<std::string> endpoints,
+                client::Login login)
       : options_(options),
         login_(std::move(login)),
         endpoints_(std::move(endpoints)),
@@ -103,7 +103,7 @@ class Client::Impl {
   }
 
   // Requires Close.
-  ~Impl() {
+  ~RunningClient() {
     loop_.Stop([this] {
       // Continuations may have made new calls; those end at once.
       while (Turn()) {
@@ -151,7 +151,6 @@ class Client::Impl {
         });
   }
 
-  const std::vector<std::string>& endpoints() const { return endpoints_; }
   uint32_t database() const { return options_.database; }
   const client::Login& login() const { return login_; }
   const std::shared_ptr<internal::Coordinator>& coordinator() {
@@ -265,6 +264,40 @@ class Client::Impl {
   const KvClient* owner_ = nullptr;
 };
 
+}  // namespace
+
+// Keeps the child of a fork from touching the running client, or from starting one.
+class Client::Impl {
+ public:
+  Impl(const ClientOptions& options, std::vector<std::string> endpoints, client::Login login)
+      : endpoints_(std::move(endpoints)) {
+    if (client::IsForkedChild()) return;
+    running_ =
+        client::MakeSharedInThisProcess<RunningClient>(options, endpoints_, std::move(login));
+  }
+
+  // Null in the child of a fork.
+  RunningClient* running() const { return client::IsForkedChild() ? nullptr : running_.get(); }
+  const std::vector<std::string>& endpoints() const { return endpoints_; }
+
+  template <typename T, typename... Args>
+  Future<StatusOr<T>> Execute(Args&&... args) {
+    RunningClient* const live = running();
+    if (live == nullptr) return Refused<T>(client::ForkedStatus());
+    return live->Execute<T>(std::forward<Args>(args)...);
+  }
+
+  Future<Status> CloseSnapshot(KeyRange range, ScanOptions options) {
+    if (running() == nullptr) return MakeReadyFuture(client::ForkedStatus());
+    return running()->CloseSnapshot(std::move(range), std::move(options));
+  }
+
+ private:
+  const std::vector<std::string> endpoints_;
+  // The continuations that its destructor runs may still make calls, so it comes last.
+  std::shared_ptr<RunningClient> running_;
+};
+
 StatusOr<std::unique_ptr<Client>> Client::Connect(std::string_view endpoints,
                                                   ClientOptions options) {
   if (Status refused = CheckOptions(options); !refused.ok()) return refused;
@@ -280,22 +313,27 @@ StatusOr<std::unique_ptr<Client>> Client::Connect(std::string_view endpoints,
 }
 
 Client::Client(std::unique_ptr<Impl> impl)
-    : KvClient(std::make_shared<internal::TransactWorkers>(&impl->executor())),
+    : KvClient(std::make_shared<internal::TransactWorkers>(
+          impl->running() == nullptr ? nullptr : &impl->running()->executor())),
       impl_(std::move(impl)) {
-  impl_->set_owner(this);
+  if (impl_->running() != nullptr) impl_->running()->set_owner(this);
 }
 
 Client::~Client() {
-  impl_->Close();
+  if (impl_->running() != nullptr) impl_->running()->Close();
   CloseTransactions();
 }
 
 ClusterStatus Client::DescribeCluster(std::chrono::milliseconds timeout) {
-  return client::AskAllNodes(impl_->endpoints(), impl_->login(), client::AtMostAYear(timeout));
+  const RunningClient* const running = impl_->running();
+  const client::Login login = running == nullptr ? client::Login() : running->login();
+  return client::AskAllNodes(impl_->endpoints(), login, client::AtMostAYear(timeout));
 }
 
 std::shared_ptr<internal::Coordinator> Client::coordinator() {
-  return impl_->database() == 0 ? impl_->coordinator() : KvClient::coordinator();
+  RunningClient* const running = impl_->running();
+  if (running == nullptr) return std::make_shared<internal::Coordinator>(client::ForkedStatus());
+  return running->database() == 0 ? running->coordinator() : KvClient::coordinator();
 }
 
 Future<StatusOr<GetResult>> Client::DoGet(std::string key, ReadOptions options) {

@@ -18,6 +18,7 @@
 #include "base/posix/posix_small_file.h"
 #include "base/posix/posix_tls_files.h"
 #include "base/status_macros.h"
+#include "client/shell/handles/forks.h"
 #include "client/shell/secret_line.h"
 #include <grpcpp/client_context.h>
 #include <grpcpp/security/credentials.h>
@@ -154,6 +155,10 @@ class Login::Secret {
 };
 
 StatusOr<Login> Login::Of(std::string_view endpoints, Credentials credentials) {
+  Login login;
+  // Every call will fail, and reading the files could meet a lock of the parent's threads.
+  if (IsForkedChild()) return login;
+  login.open_ = std::make_shared<OpenClient>();
   const auto is_empty = [&](const auto& variable) {
     return (credentials.*variable.second).empty();
   };
@@ -170,7 +175,6 @@ StatusOr<Login> Login::Of(std::string_view endpoints, Credentials credentials) {
   absl::StripAsciiWhitespace(&credentials.token);
   const std::string complaint = ComplaintAbout(credentials, endpoints);
   if (!complaint.empty()) return BadCredentials(complaint);
-  Login login;
   if (!credentials.ca_file.empty()) {
     login.tls_ = std::make_shared<Tls>(
         TlsFiles{credentials.ca_file, credentials.cert_file, credentials.key_file});

@@ -21,7 +21,12 @@ struct DecodedTlsFiles;
 
 namespace flotilla::client {
 
+class OpenClient;
+
 // A value, whose copies share renewals. The default is an anonymous caller in plain text.
+//
+// Every kind of client keeps the result of Of for as long as it may use gRPC, so that result also
+// tells a fork that a client is open.
 class Login {
  public:
   // `endpoints` is the list as the user wrote it. INVALID_ARGUMENT: a file is unusable, the parts
@@ -44,6 +49,7 @@ class Login {
   class Tls;
   class Secret;
 
+  std::shared_ptr<OpenClient> open_;
   std::shared_ptr<Tls> tls_;        // null: plain text
   std::shared_ptr<Secret> secret_;  // null: neither a token nor a password
 };

@@ -8,6 +8,7 @@
 
 #include "base/posix/posix_clock.h"
 #include "base/posix/posix_name_resolver.h"
+#include "client/shell/handles/forks.h"
 #include "flotilla/v1/cluster_service.grpc.pb.h"
 #include "health/status_codec.h"
 #include <grpcpp/client_context.h>
@@ -45,6 +46,15 @@ NodeContact ContactOf(const StatusRpc& rpc) {
   contact.target = rpc.target;
   contact.channel = rpc.channel;
   return contact;
+}
+
+std::vector<NodeContact> FailedContacts(const std::vector<NodeAddress>& nodes, const Status& why) {
+  std::vector<NodeContact> contacts(nodes.size());
+  for (size_t i = 0; i < nodes.size(); ++i) {
+    contacts[i].node.endpoint = nodes[i].endpoint;
+    contacts[i].node.status = why;
+  }
+  return contacts;
 }
 
 class ContactRound {
@@ -170,6 +180,7 @@ void NodeContact::Address(grpc::ClientContext& call) const { NameNode(node.node_
 
 std::vector<NodeContact> ContactNodes(const std::vector<NodeAddress>& nodes,
                                       const ContactOptions& options) {
+  if (IsForkedChild()) return FailedContacts(nodes, ForkedStatus());
   std::vector<std::string> endpoints;
   for (const NodeAddress& node : nodes) endpoints.push_back(node.endpoint);
   const auto is_refused = [](const NodeContact& contact) {

@@ -6,6 +6,8 @@
 //
 // A Client owns all its state, so the library needs no global setup or cleanup. It runs one thread,
 // opens one connection to each node that it needs, and batches the calls of all threads.
+//
+// If a process forks while a client is open, all calls in the child fail with reason::kForked.
 #ifndef FLOTILLA_CLIENT_INCLUDE_FLOTILLA_CLIENT_H_
 #define FLOTILLA_CLIENT_INCLUDE_FLOTILLA_CLIENT_H_
 

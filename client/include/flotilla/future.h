@@ -3,6 +3,9 @@
 //
 // The two may be used from different threads, each from one thread at a time. Dropping a Future
 // discards the result, but the request still runs.
+//
+// If a process forks while a client is open, the futures that are pending then fail in the child
+// with reason::kForked. One whose type cannot hold a Status aborts when its result is taken.
 #ifndef FLOTILLA_CLIENT_INCLUDE_FLOTILLA_FUTURE_H_
 #define FLOTILLA_CLIENT_INCLUDE_FLOTILLA_FUTURE_H_
 
@@ -19,6 +22,7 @@
 #endif
 
 #include "flotilla/export.h"
+#include "flotilla/status.h"
 
 namespace flotilla {
 inline namespace client_v1 {
@@ -44,7 +48,7 @@ class Continuation {
 // std::promise needs a mutex, a condition variable and two allocations, which cost more than a put.
 class FLOTILLA_EXPORT FutureStateBase {
  public:
-  FutureStateBase() = default;
+  FutureStateBase();
   FutureStateBase(const FutureStateBase&) = delete;
   FutureStateBase& operator=(const FutureStateBase&) = delete;
   virtual ~FutureStateBase();
@@ -55,6 +59,8 @@ class FLOTILLA_EXPORT FutureStateBase {
   }
 
   bool ready() const { return (phase_.load(std::memory_order_acquire) & kReady) != 0; }
+  // Whether only the parent process could make it ready.
+  bool IsOrphaned() const;
   // Aborts if called on a thread that completes futures, because that would deadlock.
   void Wait();
   // Returns whether it became ready in time.
@@ -73,6 +79,7 @@ class FLOTILLA_EXPORT FutureStateBase {
 
   std::atomic<uint32_t> references_{1};
   std::atomic<uint32_t> phase_{0};
+  const uint32_t fork_depth_;  // of the process that has created it
   std::unique_ptr<Continuation> continuation_;
 };
 
@@ -116,6 +123,8 @@ class StateRef {
 
 // Reports a misuse of a promise or future, and aborts.
 [[noreturn]] FLOTILLA_EXPORT void AbortOnMisuse(const char* what);
+// The result of an orphaned future.
+FLOTILLA_EXPORT Status OrphanedStatus();
 
 template <typename T>
 struct Unwrapped {
@@ -143,7 +152,7 @@ class [[nodiscard]] Future {
   // Whether it still has a result to give: false after get, then or co_await.
   bool valid() const { return static_cast<bool>(state_); }
   // Whether get() would return at once.
-  bool ready() const { return state_->ready(); }
+  bool ready() const { return state_->ready() || state_->IsOrphaned(); }
   // Returns whether the result came within `limit`, or within a year if the limit is longer.
   bool wait_for(std::chrono::nanoseconds limit) const {
     return wait_for<std::chrono::nanoseconds::rep, std::nano>(limit);
@@ -195,7 +204,16 @@ class [[nodiscard]] Future {
 
   internal::StateRef<Value> TakeState() {
     if (!state_) internal::AbortOnMisuse("a Future gives its result once");
-    return std::exchange(state_, {});
+    auto state = std::exchange(state_, {});
+    if (state->ready() || !state->IsOrphaned()) return state;
+    // A thread of the parent may have been halfway through filling the old state.
+    if constexpr (std::is_convertible_v<Status, Value>) {
+      internal::StateRef<Value> failed(new internal::FutureState<Value>);
+      failed->Set(internal::OrphanedStatus());
+      return failed;
+    } else {
+      internal::AbortOnMisuse(internal::OrphanedStatus().message().c_str());
+    }
   }
 
   internal::StateRef<Value> state_;

@@ -82,6 +82,8 @@ inline constexpr std::string_view kLockLost = "LOCK_LOST";    // its key was del
 inline constexpr std::string_view kStale = "STALE";           // a mirror's lag is above max_lag
 // The key of a lock exists, with neither a lease nor a TTL.
 inline constexpr std::string_view kNotALock = "NOT_A_LOCK";
+// This process was forked while a client was open, and so cannot use any.
+inline constexpr std::string_view kForked = "FORKED";
 }  // namespace reason
 
 // Immutable and cheap to copy; an OK status allocates nothing. Const methods are thread-safe.

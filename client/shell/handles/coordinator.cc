@@ -30,7 +30,12 @@ Coordinator::Coordinator(Status why)
 
 Coordinator::~Coordinator() = default;
 
+const Status& Coordinator::closed_status() const {
+  return is_inherited() ? client::ForkedStatus() : closed_status_;
+}
+
 void Coordinator::Close(Duration limit) {
+  if (is_inherited()) return;
   CountPending(1);
   Post([this](bool) {
     StopActivities();
@@ -58,6 +63,7 @@ Duration Coordinator::TimeoutOr(std::chrono::milliseconds timeout) const {
 }
 
 void Coordinator::Post(absl::AnyInvocable<void(bool)> task) {
+  if (is_inherited()) return task(false);
   bool is_closed = false;
   {
     MutexLock lock(mu_);
@@ -71,6 +77,7 @@ void Coordinator::Post(absl::AnyInvocable<void(bool)> task) {
 }
 
 void Coordinator::Submit(client::Call call) {
+  if (is_inherited()) return call.done(closed_status());
   {
     MutexLock lock(mu_);
     if (closed_) return call.done(closed_status_);

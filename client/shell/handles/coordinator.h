@@ -2,7 +2,7 @@
 // the client's executor. Client and FakeKvClient each have one.
 //
 // Handles share ownership of the coordinator, so it outlives its client. After Close it refuses all
-// work, and no longer touches the client.
+// work, and no longer touches the client. In the child of a fork it acts as if it were closed.
 #ifndef FLOTILLA_CLIENT_SHELL_HANDLES_COORDINATOR_H_
 #define FLOTILLA_CLIENT_SHELL_HANDLES_COORDINATOR_H_
 
@@ -22,6 +22,7 @@
 #include "client/calls/result_as.h"
 #include "client/coordination/call_runner.h"
 #include "client/coordination/watch_router.h"
+#include "client/shell/handles/forks.h"
 #include "flotilla/export.h"
 #include "flotilla/future.h"
 #include "flotilla/lock.h"
@@ -72,7 +73,9 @@ class Coordinator {
   MonoTime Now() const { return host_.clock->Now(); }
   // `timeout`, or the client's default.
   Duration TimeoutOr(std::chrono::milliseconds timeout) const;
-  const Status& closed_status() const { return closed_status_; }
+  FLOTILLA_EXPORT const Status& closed_status() const;
+  // If this is true, a handle must not take any of its locks.
+  bool is_inherited() const { return process_.is_inherited(); }
   // Runs task(true) on the executor, or task(false) at once after Close.
   void Post(absl::AnyInvocable<void(bool on_executor)> task);
   // Counts the clean-up calls that Close waits for.
@@ -103,6 +106,7 @@ class Coordinator {
 
   const Host host_;
   const Status closed_status_;
+  const client::ForkMark process_{};
 
   std::unique_ptr<client::WatchRouter> watch_router_;
   std::map<uint64_t, std::shared_ptr<Activity>> activities_;

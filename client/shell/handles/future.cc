@@ -13,6 +13,7 @@
 #include <utility>
 
 #include "client/shell/handles/blocking.h"
+#include "client/shell/handles/forks.h"
 #include "flotilla/kv_client.h"
 
 namespace flotilla {
@@ -67,7 +68,20 @@ BlockingCall::BlockingCall(const KvClient* client) { client::awaited_client = cl
 
 BlockingCall::~BlockingCall() { client::awaited_client = nullptr; }
 
+FutureStateBase::FutureStateBase()
+    : fork_depth_(client::fork_depth.load(std::memory_order_relaxed)) {}
+
 FutureStateBase::~FutureStateBase() = default;
+
+bool FutureStateBase::IsOrphaned() const {
+  return fork_depth_ != client::fork_depth.load(std::memory_order_relaxed) && !ready();
+}
+
+Status OrphanedStatus() {
+  const Status& forked = client::ForkedStatus();
+  // The call goes on in the parent.
+  return Status({forked.code(), forked.message(), forked.reason(), Outcome::kUnknown});
+}
 
 void FutureStateBase::Wait() {
   uint32_t phase = phase_.load(std::memory_order_acquire);
@@ -85,6 +99,7 @@ void FutureStateBase::Wait() {
 }
 
 bool FutureStateBase::WaitFor(std::chrono::nanoseconds limit) {
+  if (IsOrphaned()) return true;
   const auto deadline = SteadyClock::now() + limit;
   uint32_t phase = phase_.fetch_or(kSleeper, std::memory_order_acq_rel) | kSleeper;
   while ((phase & kReady) == 0) {
@@ -113,7 +128,9 @@ void FutureStateBase::MarkReady() {
   if ((phase & kSleeper) != 0) FutexWakeAll(phase_);
   if ((phase & kContinued) != 0) {
     const std::unique_ptr<Continuation> ready = std::move(continuation_);
+    const client::ForkMark before;
     ready->Run();
+    if (client::waiting_is_forbidden) before.AbortIfInherited();
   }
 }
 

@@ -10,7 +10,8 @@ namespace internal {
 
 StatusOr<Lease> LeaseState::Keep(std::shared_ptr<Coordinator> coordinator,
                                  client::GrantedLease lease, std::optional<Condition> fence) {
-  const auto state = std::make_shared<LeaseState>(std::move(coordinator), std::move(lease));
+  const auto state =
+      client::MakeSharedInThisProcess<LeaseState>(std::move(coordinator), std::move(lease));
   Lease handle(state);
   Coordinator& host = *state->coordinator_;
   state->id_ = host.Add(state);
@@ -40,12 +41,14 @@ void LeaseState::CheckTime() {
 }
 
 Status LeaseState::status() {
+  if (coordinator_->is_inherited()) return client::ForkedStatus();
   MutexLock lock(mu_);
   CheckTime();
   return status_;
 }
 
 Duration LeaseState::TimeLeft() {
+  if (coordinator_->is_inherited()) return Duration(0);
   MutexLock lock(mu_);
   return status_.ok() ? std::max(valid_until_ - coordinator_->Now(), Duration(0)) : Duration(0);
 }
@@ -77,7 +80,9 @@ void LeaseState::Stop(const Status& why) {
   while (!callbacks_.empty()) {
     const LossCallback callback = std::move(callbacks_.front());
     callbacks_.erase(callbacks_.begin());
+    const client::ForkMark before;
     callback(reported);
+    before.AbortIfInherited();
   }
 }
 
@@ -89,6 +94,7 @@ void LeaseState::NoteLoss(const Status& why) {
 }
 
 Status LeaseState::AwaitLoss(const client::RealDeadline& deadline) {
+  if (coordinator_->is_inherited()) return client::ForkedStatus();
   MutexLock lock(mu_);
   do {
     CheckTime();
@@ -98,6 +104,7 @@ Status LeaseState::AwaitLoss(const client::RealDeadline& deadline) {
 
 void LeaseState::OnLost(LossCallback callback) {
   if (callback == nullptr) return;
+  if (coordinator_->is_inherited()) return callback(client::ForkedStatus());
   Status lost;
   {
     const std::lock_guard lock(callback_mu_);
@@ -108,6 +115,7 @@ void LeaseState::OnLost(LossCallback callback) {
 }
 
 void LeaseState::LetGo(const char* how) {
+  if (coordinator_->is_inherited()) return;
   std::vector<LossCallback> dropped;
   const std::lock_guard callback_lock(callback_mu_);
   dropped.swap(callbacks_);
@@ -146,6 +154,7 @@ void LeaseState::Detach() {
 }
 
 void LeaseState::Drop() {
+  if (coordinator_->is_inherited()) return;
   {
     MutexLock lock(mu_);
     if (let_go_) return;

@@ -25,6 +25,7 @@ class CancellationState {
     waits_.erase(wait);
   }
   void Cancel() {
+    if (process_.is_inherited()) return;
     std::map<const void*, std::function<void()>> waits;
     {
       MutexLock lock(mu_);
@@ -35,6 +36,7 @@ class CancellationState {
   }
 
  private:
+  const client::ForkMark process_{};
   Mutex mu_;
   bool cancelled_ ABSL_GUARDED_BY(mu_) = false;
   std::map<const void*, std::function<void()>> waits_ ABSL_GUARDED_BY(mu_);

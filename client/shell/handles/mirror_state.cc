@@ -17,7 +17,8 @@ StatusOr<Mirror> MirrorState::Open(const std::shared_ptr<Coordinator>& coordinat
     watch.request.progress_interval =
         std::clamp(max_lag / 8, kShortestInterval, options.progress_interval);
   }
-  auto state = std::make_shared<MirrorState>(coordinator, std::move(range), std::move(options));
+  auto state = client::MakeSharedInThisProcess<MirrorState>(coordinator, std::move(range),
+                                                            std::move(options));
   const std::shared_ptr<WatchState> watch_state = WatchState::Start(
       coordinator, std::move(watch),
       [state](StatusOr<client::WatchUpdate> update) { return state->OnUpdate(std::move(update)); });
@@ -125,6 +126,7 @@ Status MirrorState::CheckLag(std::chrono::milliseconds lag) const {
 }
 
 StatusOr<BatchGetResult> MirrorState::BatchGet(const std::vector<std::string_view>& keys) const {
+  if (coordinator_->is_inherited()) return client::ForkedStatus();
   for (const std::string_view key : keys) {
     if (key >= range_.from && (range_.to.empty() || key < range_.to)) continue;
     return Status(StatusCode::kInvalidArgument, "the key is outside the mirror's range",
@@ -149,6 +151,7 @@ StatusOr<BatchGetResult> MirrorState::BatchGet(const std::vector<std::string_vie
 }
 
 StatusOr<ScanPage> MirrorState::Scan(const KeyRange& range) const {
+  if (coordinator_->is_inherited()) return client::ForkedStatus();
   ScanPage page;
   std::vector<Row> rows;
   {
@@ -166,16 +169,19 @@ StatusOr<ScanPage> MirrorState::Scan(const KeyRange& range) const {
 }
 
 size_t MirrorState::size() const {
+  if (coordinator_->is_inherited()) return 0;
   MutexLock lock(mu_);
   return rows_.by_key.size();
 }
 
 std::chrono::milliseconds MirrorState::lag() const {
+  if (coordinator_->is_inherited()) return std::chrono::milliseconds::max();
   MutexLock lock(mu_);
   return LagLocked();
 }
 
 Status MirrorState::status() const {
+  if (coordinator_->is_inherited()) return client::ForkedStatus();
   MutexLock lock(mu_);
   return status_;
 }
@@ -187,6 +193,7 @@ Status MirrorState::Sync(std::chrono::milliseconds limit) const {
 }
 
 Status MirrorState::Await(MonoTime time, const client::RealDeadline& deadline) const {
+  if (coordinator_->is_inherited()) return client::ForkedStatus();
   MutexLock lock(mu_);
   while (status_.ok() && complete_at_ < time) {
     if (!deadline.Wait(changed_, mu_)) {

@@ -4,6 +4,8 @@
 #include <system_error>
 #include <utility>
 
+#include "client/shell/handles/forks.h"
+
 namespace flotilla {
 inline namespace client_v1 {
 namespace internal {
@@ -40,7 +42,12 @@ Status TransactWorkers::Admit() {
   if (idle_threads_ > waiting_.size() || threads_.size() == kTransactThreadsMax) return Status();
   try {
     threads_.emplace_back([self = shared_from_this()] {
-      while (std::optional<Job> job = self->AwaitJob()) self->Finish(*job, job->transaction());
+      const client::ForkMark process;
+      while (std::optional<Job> job = self->AwaitJob()) {
+        Status status = job->transaction();
+        process.AbortIfInherited();
+        self->Finish(*job, std::move(status));
+      }
     });
   } catch (const std::system_error& error) {
     if (threads_.empty())

@@ -25,7 +25,8 @@ WatchBatch BatchOf(client::WatchUpdate update, MonoTime now) {
 std::shared_ptr<WatchState> WatchState::Start(std::shared_ptr<Coordinator> coordinator,
                                               StatusOr<client::ResumingWatch::Options> options,
                                               Callback callback) {
-  auto state = std::make_shared<WatchState>(std::move(coordinator), std::move(callback));
+  auto state =
+      client::MakeSharedInThisProcess<WatchState>(std::move(coordinator), std::move(callback));
   state->coordinator_->Post([state, options = std::move(options)](bool on_executor) mutable {
     if (on_executor && options.ok()) return state->Begin(*std::move(options));
     state->Deliver(on_executor ? options.status() : state->coordinator_->closed_status());
@@ -60,7 +61,10 @@ bool WatchState::Deliver(StatusOr<client::WatchUpdate> update) {
   if (has_callback_) {
     const std::lock_guard lock(callback_mu_);
     const auto callback = update.ok() ? callback_ : std::exchange(callback_, nullptr);
-    return callback != nullptr && (*callback)(std::move(update));
+    const client::ForkMark before;
+    const bool goes_on = callback != nullptr && (*callback)(std::move(update));
+    before.AbortIfInherited();
+    return goes_on;
   }
   bool reads_on = false;
   {
@@ -86,6 +90,7 @@ void WatchState::Release() {
 }
 
 std::optional<StatusOr<WatchBatch>> WatchState::Next(const client::RealDeadline& deadline) {
+  if (coordinator_->is_inherited()) return StatusOr<WatchBatch>(client::ForkedStatus());
   client::WatchUpdate update;
   bool was_paused = false;
   {
@@ -107,6 +112,7 @@ std::optional<StatusOr<WatchBatch>> WatchState::Next(const client::RealDeadline&
 }
 
 void WatchState::Cancel() {
+  if (coordinator_->is_inherited()) return;
   // The callback may own the last handle of this watch.
   const std::shared_ptr<WatchState> self = shared_from_this();
   std::shared_ptr<const Callback> dropped;

@@ -36,6 +36,7 @@ AttemptQueue::Place::Place(AttemptQueue& queue, TxKeys keys)
 }
 
 AttemptQueue::Place::~Place() {
+  if (queue_.is_inherited()) return;
   MutexLock lock(queue_.mu_);
   queue_.Remove(*this);
 }
@@ -54,6 +55,7 @@ bool AttemptQueue::Place::AwaitTurn(Clock::time_point deadline) {
 }
 
 bool AttemptQueue::HasRivalOf(const TxKeys& keys) {
+  if (is_inherited()) return false;
   MutexLock lock(mu_);
   RemoveOverdue();
   return std::ranges::any_of(places_,

@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "base/mutex.h"
+#include "client/shell/handles/forks.h"
 #include "flotilla/types.h"
 
 namespace flotilla {
@@ -62,11 +63,14 @@ class AttemptQueue {
   void PauseUntil(Clock::time_point end);
   void Close();
   bool IsClosed();
+  // In the child of a fork, only this, HasRivalOf and the destructor of a Place may be called.
+  bool is_inherited() const { return process_.is_inherited(); }
 
  private:
   void Remove(Place& place) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void RemoveOverdue() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
 
+  const client::ForkMark process_{};
   Mutex mu_;
   std::list<Place*> places_ ABSL_GUARDED_BY(mu_);  // oldest first
   bool closed_ ABSL_GUARDED_BY(mu_) = false;

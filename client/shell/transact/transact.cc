@@ -12,6 +12,7 @@
 #include <utility>
 
 #include "client/calls/timeouts.h"
+#include "client/shell/handles/forks.h"
 #include "client/shell/handles/transact_workers.h"
 #include "client/shell/transact/attempt_queue.h"
 #include "client/shell/transact/tx_attempt.h"
@@ -81,11 +82,12 @@ KvClient::TxFunction WithExceptionsAsErrors(KvClient::TxFunction function) {
 KvClient::KvClient() : KvClient(std::make_shared<internal::TransactWorkers>(nullptr)) {}
 
 KvClient::KvClient(std::shared_ptr<internal::TransactWorkers> workers)
-    : retry_queue_(std::make_shared<internal::AttemptQueue>()),
+    : retry_queue_(client::MakeSharedInThisProcess<internal::AttemptQueue>()),
       transact_workers_(std::move(workers)) {}
 
 Status KvClient::Transact(const TxFunction& function, const TransactOptions& options) {
   if (Status bad = CheckTransact(function, options); !bad.ok()) return bad;
+  if (retry_queue_->is_inherited()) return client::ForkedStatus();
   const TransactClock::time_point deadline =
       TransactClock::now() + client::AtMostAYear(options.timeout);
   uint32_t attempts = 0;
@@ -97,6 +99,8 @@ Status KvClient::Transact(const TxFunction& function, const TransactOptions& opt
     std::optional<Status> end =
         RunAttempt(attempt, function, gives_way ? retry_queue_.get() : nullptr);
     if (end.has_value()) return *std::move(end);
+    // The function may have forked.
+    if (retry_queue_->is_inherited()) return client::ForkedStatus();
     const TransactClock::time_point now = TransactClock::now();
     if (++attempts == options.max_attempts || now >= deadline) break;
     if (!place.has_value()) place.emplace(*retry_queue_, attempt.Keys());
@@ -115,6 +119,7 @@ Status KvClient::Transact(const TxFunction& function, const TransactOptions& opt
 Future<Status> KvClient::TransactAsync(TxFunction function, TransactOptions options) {
   if (Status bad = CheckTransact(function, options); !bad.ok())
     return MakeReadyFuture(std::move(bad));
+  if (retry_queue_->is_inherited()) return MakeReadyFuture(client::ForkedStatus());
   function = WithExceptionsAsErrors(std::move(function));
   if (transact_workers_ == nullptr) return MakeReadyFuture(Transact(function, options));
   const TransactClock::time_point deadline =
@@ -130,6 +135,7 @@ Future<Status> KvClient::TransactAsync(TxFunction function, TransactOptions opti
 }
 
 void KvClient::CloseTransactions() {
+  if (retry_queue_->is_inherited()) return;
   retry_queue_->Close();
   if (transact_workers_ != nullptr) transact_workers_->Close();
 }

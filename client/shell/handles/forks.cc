@@ -1,0 +1,99 @@
+#include "client/shell/handles/forks.h"
+
+#include <pthread.h>
+
+#include <chrono>
+#include <cstddef>
+#include <optional>
+#include <thread>
+
+#include "base/check.h"
+#include "base/mutex.h"
+#include "flotilla/future.h"
+#include <grpc/grpc.h>
+
+namespace flotilla::client {
+
+std::atomic<uint32_t> fork_depth{0};
+
+namespace {
+
+// gRPC shuts down when its last connection is gone, which happens on its own threads and may be
+// after the last client has closed. A fork waits for that until this long after the closing. The
+// limit is needed because the program may use gRPC too.
+constexpr std::chrono::seconds kGrpcShutdownTime{1};
+
+// The lock is held across a fork, so that no client opens in between.
+class OpenClients {
+ public:
+  void Add() {
+    MutexLock lock(mu_);
+    ++count_;
+  }
+  void Remove() {
+    MutexLock lock(mu_);
+    --count_;
+    closed_at_ = std::chrono::steady_clock::now();
+  }
+
+  void BeforeFork() ABSL_NO_THREAD_SAFETY_ANALYSIS {
+    mu_.Lock();
+    is_in_use_ = IsForkedChild() || count_ > 0 || !AwaitGrpcShutdown();
+  }
+  void InParent() ABSL_NO_THREAD_SAFETY_ANALYSIS { mu_.Unlock(); }
+  void InChild() ABSL_NO_THREAD_SAFETY_ANALYSIS {
+    if (is_in_use_) fork_depth.fetch_add(1, std::memory_order_relaxed);
+    mu_.Unlock();
+  }
+
+ private:
+  bool AwaitGrpcShutdown() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
+    // The question blocks while a shutdown is under way.
+    while (closed_at_.has_value() && grpc_is_initialized() != 0) {
+      if (std::chrono::steady_clock::now() >= *closed_at_ + kGrpcShutdownTime) return false;
+      std::this_thread::sleep_for(std::chrono::milliseconds(1));
+    }
+    return true;
+  }
+
+  Mutex mu_;
+  size_t count_ ABSL_GUARDED_BY(mu_) = 0;
+  std::optional<std::chrono::steady_clock::time_point> closed_at_ ABSL_GUARDED_BY(mu_);
+  bool is_in_use_ ABSL_GUARDED_BY(mu_) = false;  // during a fork
+};
+
+constinit OpenClients open_clients;
+
+// At load time, because one thread may fork while another opens the first client.
+const int kForkHandlersError =
+    pthread_atfork([] { open_clients.BeforeFork(); }, [] { open_clients.InParent(); },
+                   [] { open_clients.InChild(); });
+
+}  // namespace
+
+const Status& ForkedStatus() {
+  static const auto* const kStatus = new Status(
+      StatusCode::kFailedPrecondition,
+      "this process was forked while a client was open, so it cannot use any client; connect only "
+      "after the fork, destroy all clients before it, or call exec in the child",
+      reason::kForked);
+  return *kStatus;
+}
+
+void ForkMark::AbortIfInherited() const {
+  if (!is_inherited()) return;
+  internal::AbortOnMisuse(
+      "the child of a fork has returned from a callback, and would go on with its parent's "
+      "connections; end it with exec or _exit");
+}
+
+OpenClient::OpenClient() {
+  FLOTILLA_CHECK_EQ(kForkHandlersError, 0);
+  open_clients.Add();
+  // The first call into gRPC may register fork handlers, which BeforeFork must not do.
+  (void)grpc_is_initialized();
+}
+
+OpenClient::~OpenClient() { open_clients.Remove(); }
+
+}  // namespace flotilla::client
