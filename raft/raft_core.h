@@ -247,6 +247,10 @@ class RaftCore {
   // whose view of the leadership would otherwise go stale.
   void StepDown();
 
+  // While it abstains, a member grants no vote or pre-vote and does not campaign. It still follows
+  // a leader, and a leader stays one. For a member that may have forgotten what it promised.
+  void SetAbstains(bool abstains);
+
   // Reports that this request and all earlier ones are durable.
   void AppendDone(Ticket ticket);
 

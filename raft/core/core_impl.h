@@ -42,6 +42,7 @@ class RaftCore::Impl {
   void AnnounceCommit();
   void Campaign();
   void StepDown();
+  void SetAbstains(bool abstains);
   void AppendDone(Ticket ticket);
   void ApplyDone(LogIndex index);
   void EntriesFetched(std::vector<Entry> entries);

@@ -40,6 +40,7 @@ absl::Status RaftCore::TransferLeadership(NodeId target) {
 void RaftCore::AnnounceCommit() { impl_->AnnounceCommit(); }
 void RaftCore::Campaign() { impl_->Campaign(); }
 void RaftCore::StepDown() { impl_->StepDown(); }
+void RaftCore::SetAbstains(bool abstains) { impl_->SetAbstains(abstains); }
 
 void RaftCore::AppendDone(Ticket ticket) { impl_->AppendDone(ticket); }
 void RaftCore::ApplyDone(LogIndex index) { impl_->ApplyDone(index); }

@@ -62,6 +62,7 @@ void RaftCore::Impl::AnswerOldTerm(const Message& message) {
 }
 
 bool RaftCore::Impl::MayVoteFor(const Message& message, const VoteRequest& request) const {
+  if (state_.abstains) return false;
   // Whether we are a voter by our own configuration does not matter: the candidate may know better
   // (raft-rs#57: a promoted learner that had not heard of its promotion blocked the election).
   if (!state_.log().IsCoveredBy({request.last_index, request.last_term})) return false;
@@ -138,6 +139,12 @@ void RaftCore::Impl::StartCampaign(Candidate::Kind kind) {
   }
   role_.emplace<Candidate>(state_, kind);
   SettleCampaign();
+}
+
+void RaftCore::Impl::SetAbstains(bool abstains) {
+  state_.abstains = abstains;
+  // A candidate counts its own vote.
+  if (abstains && std::holds_alternative<Candidate>(role_)) StepDown();
 }
 
 void RaftCore::Impl::SettleCampaign() {

@@ -117,6 +117,7 @@ void MemberState::InstallSnapshot(const SnapshotMeta& meta) {
 }
 
 bool MemberState::CanCampaign() const {
+  if (abstains) return false;
   // With a hung disk its own vote never becomes durable, and its higher term would disrupt others.
   if (DiskHangs()) return false;
   // A leader that has removed itself may hold the only copy of that entry: until it is committed,

@@ -92,6 +92,7 @@ class MemberState {
   // Everything but `persist`, `committed` and `role_change`, which are made when taken.
   Outputs outputs;
   EntryFetch fetch;
+  bool abstains = false;  // see RaftCore::SetAbstains
 
  private:
   HardState CurrentHardState() const { return {term_, vote_, log_.commit()}; }
