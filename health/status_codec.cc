@@ -168,6 +168,7 @@ NodeStatus DecodeNodeStatus(const v1::GetClusterStatusResponse& response) {
   status.detail = response.detail();
   status.ready = response.ready();
   status.disk_full = response.disk_full();
+  status.went_back_in_time = response.went_back_in_time();
   status.disk_hung = response.disk_hung();
   status.disk_slow = response.disk_slow();
   status.version = response.server_version();

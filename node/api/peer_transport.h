@@ -33,6 +33,44 @@ struct NodeAddress {
   friend bool operator==(const NodeAddress&, const NodeAddress&) = default;
 };
 
+// The batches that one process of a node has durably written to its write-ahead log. A process
+// begins where its predecessor ended, so two spans overlap only if the directory went back in time.
+struct LogSpan {
+  uint64_t process = 0;  // drawn at its start; 0: unknown
+  Lsn after;
+  Lsn last;  // so far; not below `after`
+
+  static void Fields(auto& self, auto& codec) {
+    codec.Fixed64(self.process);
+    codec(self.after, self.last);
+  }
+  friend bool operator==(const LogSpan&, const LogSpan&) = default;
+};
+
+// What a node tells its peers about its write-ahead log (node/rollback_watch.h).
+struct ProgressReport {
+  // Of its latest processes, oldest first. The last one is running.
+  std::vector<LogSpan> spans;
+  // The processes whose writes the node durably knows to have lost.
+  std::vector<uint64_t> lost;
+
+  static constexpr uint8_t kTags[] = {64};
+  static void Fields(auto& self, auto& codec) {
+    codec(self.spans, self.lost);
+    codec.Require(!self.spans.empty());
+  }
+  friend bool operator==(const ProgressReport&, const ProgressReport&) = default;
+};
+
+// A peer, and how far its write-ahead log has been seen to reach.
+struct KnownPeer {
+  NodeAddress address;
+  LogSpan seen{};
+
+  static void Fields(auto& self, auto& codec) { codec(self.address, self.seen); }
+  friend bool operator==(const KnownPeer&, const KnownPeer&) = default;
+};
+
 // A node's handshake message. Encoded by node/peer/address_codec.h.
 struct Hello {
   // The sender's cluster version, and the newest that it supports. Two ranges must overlap.
@@ -48,6 +86,9 @@ struct Hello {
   // Addresses of other nodes that the sender knows. Only a hint: the receiver asks each for its own
   // Hello.
   std::vector<std::string> others;
+  // Both are empty below cluster version 5.
+  ProgressReport progress{};
+  std::vector<KnownPeer> witnessed{};
 };
 
 class PeerTransport {

@@ -109,6 +109,8 @@ struct NodeStatus {
   uint32_t cluster_version = 1;
   NodePhase phase = NodePhase::kStarting;
   std::string detail;  // what the node is waiting for, or why it has failed
+  // The data directory has lost writes that peers saw, and some replica does not vote yet.
+  bool went_back_in_time = false;
   std::vector<NodeAddress> peers;
   std::vector<NodeId> connected;
   std::vector<ReplicaStatus> replicas;  // of shards

@@ -7,7 +7,7 @@ namespace flotilla::node {
 
 namespace {
 
-constexpr RecordFormat kHelloFormat{'H', 1, "peer hello"};
+constexpr RecordFormat kHelloFormat{'H', 2, "peer hello"};
 
 void HelloFields(auto& hello, auto& codec) {
   codec.Truncated(hello.protocol_oldest);
@@ -18,12 +18,16 @@ void HelloFields(auto& hello, auto& codec) {
   codec.AtMost(kMaxListedNodes, hello.join);
   codec.AtMost(kMaxListedNodes, hello.initial_members);
   codec.AtMost(kMaxListedNodes, hello.others);
+  if (!codec.Since(2)) return;
+  codec(hello.progress);
+  codec.AtMost(kMaxListedNodes, hello.witnessed);
 }
 
 }  // namespace
 
 std::string EncodeHello(const Hello& hello) {
-  return kHelloFormat.Write(1, [&](FieldWriter& codec) { HelloFields(hello, codec); });
+  const uint8_t version = hello.progress.spans.empty() ? 1 : 2;
+  return kHelloFormat.Write(version, [&](FieldWriter& codec) { HelloFields(hello, codec); });
 }
 
 absl::StatusOr<Hello> DecodeHello(std::string_view bytes) {

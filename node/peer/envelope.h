@@ -17,6 +17,7 @@
 #include "kv/applied_state.h"
 #include "kv/read.h"
 #include "kv/result.h"
+#include "node/api/peer_transport.h"
 #include "node/api/request.h"
 #include "node/peer/broadcast_messages.h"
 #include "node/peer/copy_history.h"
@@ -193,7 +194,7 @@ using PeerItem =
                  SnapshotOffer, SnapshotData, SnapshotAnswer, RepairRequest, MembershipQuestion,
                  MembershipAnswer, SplitPreparationRequest, SplitPreparationAnswer, MetadataReport,
                  MetadataUpdate, ShardOrder, DigestReport, ScrubVerdict, ClockQuestion, ClockAnswer,
-                 DiskReport, WriteLimit, Broadcast, BroadcastAnswer>;
+                 DiskReport, WriteLimit, Broadcast, BroadcastAnswer, ProgressReport>;
 
 // Collects items, and packs heartbeats and their replies, of which there is one per group,
 // together.

@@ -164,6 +164,8 @@ struct NodeStatus {
   bool recovered = false;  // its data directory has been through `flotilla debug recover`
   bool disk_hung = false;  // a write to its disk has not returned for several seconds
   bool disk_slow = false;  // its disk is much slower than those of its peers
+  // Its data directory is older than its peers remember it, and some replicas do not vote yet.
+  bool went_back_in_time = false;
 };
 
 // A replica as its shard's leader and its own node describe it.

@@ -225,6 +225,7 @@ void EncodeStatus(const node::NodeStatus& status, v1::GetClusterStatusResponse* 
   out->set_cluster_id(status.cluster.value());
   out->set_phase(PhaseOf(status.phase));
   out->set_detail(status.detail);
+  out->set_went_back_in_time(status.went_back_in_time);
   EncodeNodes(status, out);
   for (const node::ReplicaStatus& replica : status.replicas) {
     EncodeReplica(replica, out->add_replicas());
@@ -244,6 +245,7 @@ void KeepOnlyPublic(v1::GetClusterStatusResponse* status) {
   kept.set_server_version(status->server_version());
   kept.set_disk_full(status->disk_full());
   kept.set_disk_hung(status->disk_hung());
+  kept.set_went_back_in_time(status->went_back_in_time());
   kept.set_users_state(status->users_state());
   kept.mutable_unresolved_names()->Swap(status->mutable_unresolved_names());
   for (const v1::Node& one : status->nodes()) {

@@ -46,6 +46,7 @@ enum class MessageKind : uint8_t {
   kBroadcast,
   kBroadcastAnswer,
   kDiskReport,
+  kProgressReport,
   kWriteLimit,
   kClockQuestion,
   kClockAnswer,
