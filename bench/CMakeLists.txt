@@ -16,7 +16,7 @@ flotilla_library(bench_meters
     absl::strings)
 
 flotilla_proto(unary_requests
-  PROTOS bench/load/unary_requests.proto IMPORT_ROOT ${PROJECT_SOURCE_DIR})
+  MESSAGES bench/load/unary_requests.proto IMPORT_ROOT ${PROJECT_SOURCE_DIR})
 
 flotilla_library(bench_load
   SOURCES

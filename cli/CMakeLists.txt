@@ -3,7 +3,7 @@ flotilla_library(cli_backup_client
   SOURCES backup/backup_client.cc
   HEADERS backup/backup_client.h
   DEPS flotilla::backup
-  PRIVATE_DEPS absl::strings flotilla::proto_backup)
+  PRIVATE_DEPS absl::strings flotilla::proto_server)
 
 # What the commands of the tool do.
 flotilla_library(cli_commands
@@ -82,6 +82,25 @@ flotilla_library(cli_commands
     records/tab_dialect.cc
     records/table_reader.cc
     records/text_reader.cc
+    copy/copier.cc
+    copy/copy_command.cc
+    copy/copy_display.cc
+    copy/copy_state.cc
+    copy/etcd_connection.cc
+    copy/etcd_source.cc
+    copy/flotilla_source.cc
+    copy/flotilla_store.cc
+    copy/follower.cc
+    copy/other_copies.cc
+    copy/key_sync.cc
+    copy/redis_connection.cc
+    copy/redis_primaries.cc
+    copy/redis_source.cc
+    copy/skipped_keys.cc
+    copy/source_url.cc
+    copy/store.cc
+    copy/switch_commands.cc
+    copy/target_writer.cc
   HEADERS
     backup/backup_commands.h
     backup/backup_errors.h
@@ -153,45 +172,6 @@ flotilla_library(cli_commands
     records/tab_dialect.h
     records/table_reader.h
     records/text_reader.h
-  DEPS
-    CLI11::CLI11
-    flotilla::client
-    nlohmann_json::nlohmann_json
-  PRIVATE_DEPS
-    absl::strings
-    absl::time
-    csv
-    flotilla::backup
-    flotilla::cli_backup_client
-    flotilla::node_recovery
-    flotilla::proto_cluster_service
-    flotilla::proto_coordination_admin
-    flotilla::proto_debug
-    flotilla::storage
-    OpenSSL::Crypto)
-
-flotilla_library(cli_copy
-  SOURCES
-    copy/copier.cc
-    copy/copy_command.cc
-    copy/copy_display.cc
-    copy/copy_state.cc
-    copy/etcd_connection.cc
-    copy/etcd_source.cc
-    copy/flotilla_source.cc
-    copy/flotilla_store.cc
-    copy/follower.cc
-    copy/other_copies.cc
-    copy/key_sync.cc
-    copy/redis_connection.cc
-    copy/redis_primaries.cc
-    copy/redis_source.cc
-    copy/skipped_keys.cc
-    copy/source_url.cc
-    copy/store.cc
-    copy/switch_commands.cc
-    copy/target_writer.cc
-  HEADERS
     copy/copier.h
     copy/copy_command.h
     copy/copy_display.h
@@ -213,15 +193,24 @@ flotilla_library(cli_copy
     copy/target_writer.h
   DEPS
     absl::flat_hash_set
+    CLI11::CLI11
     flotilla::backup
-    flotilla::cli_commands
+    flotilla::client
+    nlohmann_json::nlohmann_json
   PRIVATE_DEPS
     absl::strings
     absl::time
+    csv
     flotilla::base_tls
-    flotilla::proto_cluster_service
+    flotilla::cli_backup_client
+    flotilla::node_recovery
+    flotilla::proto_client
     flotilla::proto_etcd
-    OpenSSL::SSL)
+    flotilla::proto_server
+    flotilla::storage
+    OpenSSL::Crypto
+    OpenSSL::SSL
+)
 
 # The parser of the command line, apart from main so that tests can run it.
 flotilla_library(cli
@@ -248,12 +237,13 @@ flotilla_library(cli
     suggestions.h
   DEPS
     flotilla::cli_commands
-    flotilla::cli_copy
   PRIVATE_DEPS
     absl::strings)
-# It runs once, and CLI11's templates take three times as long to compile with optimisation.
-target_compile_options(flotilla_cli PRIVATE -O0)
 target_compile_definitions(flotilla_cli PRIVATE FLOTILLA_VERSION="${PROJECT_VERSION}")
 
 # The optimised library comes first, because the linker keeps the first copy of each template.
 flotilla_executable(flotilla SOURCES main.cc DEPS flotilla::cli_commands flotilla::cli INSTALL)
+
+# The commands mostly wait for the cluster, and the parser runs once.
+flotilla_optimize_less(-O1 flotilla flotilla_cli_backup_client flotilla_cli_commands)
+flotilla_optimize_less(-Og flotilla_cli)

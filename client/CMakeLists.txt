@@ -147,8 +147,7 @@ flotilla_library(client_codec
   DEPS
     flotilla::client_core
   PRIVATE_DEPS
-    flotilla::proto_cluster
-    flotilla::proto_kv)
+    flotilla::proto_client)
 
 # The same with its thread and gRPC: what the programs and tests of this tree link.
 flotilla_library(client
@@ -185,12 +184,7 @@ flotilla_library(client
   PRIVATE_DEPS
     flotilla::base_tls
     flotilla::client_codec
-    flotilla::proto_auth
-    flotilla::proto_cluster_service
-    flotilla::proto_google_rpc
-    flotilla::proto_kv_service
-    flotilla::proto_upgrade
-    flotilla::proto_watch
+    flotilla::proto_client
     OpenSSL::SSL
     Threads::Threads)
 set_target_properties(flotilla_client flotilla_client_codec flotilla_client_core PROPERTIES
@@ -222,12 +216,7 @@ target_link_options(flotilla_client_shared PRIVATE
 target_link_libraries(flotilla_client_shared PRIVATE
   absl::strings
   flotilla::base_tls
-  flotilla::proto_auth
-  flotilla::proto_cluster_service
-  flotilla::proto_google_rpc
-  flotilla::proto_kv_service
-  flotilla::proto_upgrade
-  flotilla::proto_watch
+  flotilla::proto_client
   flotilla::sharding
   OpenSSL::SSL
   Threads::Threads)
@@ -247,7 +236,7 @@ add_library(flotilla_testing STATIC
   shell/fake/fake_watches.cc
   shell/fake/fake_watches.h)
 add_library(flotilla::testing ALIAS flotilla_testing)
-set_target_properties(flotilla_testing PROPERTIES EXPORT_NAME testing)
+set_target_properties(flotilla_testing PROPERTIES EXPORT_NAME testing UNITY_BUILD ${FLOTILLA_UNITY})
 target_sources(flotilla_testing PUBLIC
   FILE_SET testing_headers TYPE HEADERS BASE_DIRS include
   FILES include/flotilla/testing/fake_kv_client.h)

@@ -8,8 +8,8 @@ set(CMAKE_POSITION_INDEPENDENT_CODE ON)
 add_compile_options(-fno-semantic-interposition)
 
 option(FLOTILLA_UNITY "Compile sources in groups: faster for a whole tree, slower for one edit" ON)
-# A group of this size takes up to 1.6 GB of memory to compile.
-set(FLOTILLA_UNITY_GROUP_MAX 32)
+# A group of this size takes up to 2 GB of memory to compile.
+set(FLOTILLA_UNITY_GROUP_MAX 60)
 
 # Another project chooses its own build type and tools. Its warnings are meant for its own code.
 if(FLOTILLA_CLIENT_ONLY)
@@ -80,6 +80,13 @@ find_program(FLOTILLA_CCACHE ccache)
 if(FLOTILLA_CCACHE)
   set(CMAKE_CXX_COMPILER_LAUNCHER
       ${CMAKE_CURRENT_LIST_DIR}/cached-compile ${PROJECT_SOURCE_DIR} ${FLOTILLA_CCACHE})
+  # The build works without it, so a failure does not matter.
+  set(huge_pages ${CMAKE_CURRENT_LIST_DIR}/huge_pages.cc)
+  if(CMAKE_CXX_COMPILER_ID STREQUAL GNU AND NOT CMAKE_CROSSCOMPILING
+     AND ${huge_pages} IS_NEWER_THAN ${CMAKE_BINARY_DIR}/huge_pages.so)
+    execute_process(COMMAND ${CMAKE_CXX_COMPILER} -O2 -shared -fPIC ${huge_pages} -o huge_pages.so
+                    WORKING_DIRECTORY ${CMAKE_BINARY_DIR} OUTPUT_QUIET ERROR_QUIET)
+  endif()
 endif()
 
 find_program(FLOTILLA_MOLD mold)

@@ -67,13 +67,7 @@ function(flotilla_test folder)
   endif()
   add_executable(${folder}_test ${arg_SOURCES})
   target_link_libraries(${folder}_test PRIVATE ${arg_DEPS} flotilla::test_main)
-  _flotilla_speed_up(${folder}_test <gmock/gmock.h>)
-  # A test says what happens; the work is done in libraries. Half of all sources are tests, and they
-  # compile in two thirds of the time like this, with sanitizers in half of it.
-  target_compile_options(${folder}_test PRIVATE -O0)
-  if(FLOTILLA_SANITIZE MATCHES undefined)
-    target_compile_options(${folder}_test PRIVATE -fno-sanitize=undefined)
-  endif()
+  flotilla_compile_as_test(${folder}_test)
   # Builds what `ctest -L <label>` runs.
   if(NOT TARGET flotilla_${arg_LABEL}_tests)
     add_custom_target(flotilla_${arg_LABEL}_tests)
@@ -88,30 +82,73 @@ function(flotilla_test folder)
     PROPERTIES LABELS ${arg_LABEL})
 endfunction()
 
-# flotilla_proto(<name> PROTOS <path>... [GRPC] [DEPS <target>...] [IMPORT_ROOT <folder>])
+# flotilla_compile_as_test(<target>)
 #
-# The messages (with GRPC also the services) of some .proto files: target flotilla_proto_<name>,
+# A test says what happens; the work is done in libraries. Half of all sources are tests, so they
+# are not optimised, share one precompiled header, and go to clang, which needs half of GCC's time.
+function(flotilla_compile_as_test target)
+  _flotilla_speed_up(${target} <gmock/gmock.h>)
+  target_compile_options(${target} PRIVATE -O0 -pthread)
+  if(FLOTILLA_SANITIZE MATCHES undefined)
+    target_compile_options(${target} PRIVATE -fno-sanitize=undefined)
+  endif()
+  if(NOT FLOTILLA_UNITY)
+    return()
+  endif()
+  # The sanitizers of the two compilers do not mix.
+  find_program(FLOTILLA_TEST_COMPILER clang++-16)
+  if(FLOTILLA_TEST_COMPILER AND FLOTILLA_CCACHE AND CMAKE_CXX_COMPILER_ID STREQUAL GNU
+     AND NOT FLOTILLA_SANITIZE)
+    set_property(TARGET ${target} APPEND PROPERTY
+      CXX_COMPILER_LAUNCHER --clang=${FLOTILLA_TEST_COMPILER})
+  endif()
+  if(target STREQUAL "support_test")
+    _flotilla_precompile(${target} <gmock/gmock.h> <absl/container/flat_hash_map.h>
+      <absl/strings/str_cat.h> <filesystem> <thread>)
+  else()
+    target_precompile_headers(${target} REUSE_FROM support_test)
+  endif()
+endfunction()
+
+# flotilla_optimize_less(<level> <target>...)
+#
+# For code whose speed matters little. GCC compiles -O1 in two thirds of the time of -O2, and -Og
+# in half of it, which is less than -O0 takes. The linker keeps the first copy of each template, so
+# such a target should come after the others.
+function(flotilla_optimize_less level)
+  foreach(target IN LISTS ARGN)
+    target_compile_options(${target} PRIVATE
+      "$<$<CONFIG:RelWithDebInfo,Release>:${level};-g0>" $<$<CONFIG:Sanitize>:-O0>)
+  endforeach()
+endfunction()
+
+# flotilla_proto(<name> [MESSAGES <path>...] [SERVICES <path>...] [DEPS <target>...]
+#                [IMPORT_ROOT <folder>])
+#
+# The code of some .proto files, with gRPC's stubs for the SERVICES: target flotilla_proto_<name>,
 # alias flotilla::proto_<name>. Paths are relative to IMPORT_ROOT (default: proto/) and the headers
 # are included by the same path: "flotilla/v1/kv.pb.h". DEPS are the flotilla::proto_* targets whose
 # files these import.
 function(flotilla_proto name)
-  cmake_parse_arguments(PARSE_ARGV 1 arg "GRPC" "IMPORT_ROOT" "PROTOS;DEPS")
+  cmake_parse_arguments(PARSE_ARGV 1 arg "" "IMPORT_ROOT" "MESSAGES;SERVICES;DEPS")
   _flotilla_check_arguments(flotilla_proto)
   if(NOT arg_IMPORT_ROOT)
     set(arg_IMPORT_ROOT ${PROJECT_SOURCE_DIR}/proto)
   endif()
   set(generated_root ${PROJECT_BINARY_DIR}/generated)
 
-  set(suffixes .pb.cc .pb.h)
-  set(grpc_flags "")
-  if(arg_GRPC)
-    list(PREPEND suffixes .grpc.pb.cc .grpc.pb.h)  # in the order of protoc's dependency file
-    set(grpc_flags --plugin=protoc-gen-grpc=$<TARGET_FILE:gRPC::grpc_cpp_plugin>
-                   --grpc_out=${generated_root})
-  endif()
-
+  # All files are one unit, in every build: reflection finds a file by its name only, and the linker
+  # would drop an object that nothing refers to. This header has a field that is named "schemas".
+  set(unit "#include <google/protobuf/generated_message_reflection.h>\n")
   set(generated "")
-  foreach(proto IN LISTS arg_PROTOS)
+  foreach(proto IN LISTS arg_MESSAGES arg_SERVICES)
+    set(suffixes .pb.cc .pb.h)
+    set(grpc_flags "")
+    if(proto IN_LIST arg_SERVICES)
+      list(PREPEND suffixes .grpc.pb.cc .grpc.pb.h)  # in the order of protoc's dependency file
+      set(grpc_flags --plugin=protoc-gen-grpc=$<TARGET_FILE:gRPC::grpc_cpp_plugin>
+                     --grpc_out=${generated_root})
+    endif()
     string(REGEX REPLACE "\\.proto$" "" stem ${proto})
     cmake_path(GET stem PARENT_PATH folder)
     file(MAKE_DIRECTORY ${generated_root}/${folder})
@@ -127,25 +164,35 @@ function(flotilla_proto name)
       COMMENT "Generating ${proto}"
       VERBATIM)
     list(APPEND generated ${outputs})
+
+    # protoc uses these two local names in each file.
+    string(MAKE_C_IDENTIFIER ${stem} id)
+    foreach(local IN ITEMS schemas file_default_instances)
+      string(APPEND unit "#undef ${local}\n#define ${local} ${local}_${id}\n")
+    endforeach()
+    list(FILTER suffixes INCLUDE REGEX "cc$")
+    foreach(suffix IN LISTS suffixes)
+      string(APPEND unit "#include \"${stem}${suffix}\"\n")
+    endforeach()
   endforeach()
 
   set(target flotilla_proto_${name})
   add_custom_target(${target}_generated DEPENDS ${generated})
   add_dependencies(flotilla_generated_headers ${target}_generated)
 
-  add_library(${target} STATIC ${generated})
+  file(CONFIGURE OUTPUT ${generated_root}/${target}.cc CONTENT "${unit}")
+  set_source_files_properties(${generated} PROPERTIES HEADER_FILE_ONLY ON)
+  add_library(${target} STATIC ${generated_root}/${target}.cc ${generated})
   add_library(flotilla::proto_${name} ALIAS ${target})
-  # protoc gives the same local names to each file.
-  set_target_properties(${target} PROPERTIES UNITY_BUILD OFF)
   target_include_directories(${target} SYSTEM PUBLIC $<BUILD_INTERFACE:${generated_root}>)
-  # Not our code: no warnings, no checks of its arithmetic; -O1 halves the time it takes to compile.
-  target_compile_options(${target} PRIVATE -w
-    $<$<CONFIG:RelWithDebInfo,Release>:-O1> $<$<CONFIG:Sanitize>:-O0>)
+  # Not our code: no warnings, and no checks of its arithmetic.
+  target_compile_options(${target} PRIVATE -w)
+  flotilla_optimize_less(-O1 ${target})
   if(FLOTILLA_SANITIZE MATCHES undefined)
     target_compile_options(${target} PRIVATE -fno-sanitize=undefined)
   endif()
   target_link_libraries(${target} PUBLIC protobuf::libprotobuf ${arg_DEPS})
-  if(arg_GRPC)
+  if(arg_SERVICES)
     target_link_libraries(${target} PUBLIC gRPC::grpc++)
   endif()
 endfunction()

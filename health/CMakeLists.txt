@@ -13,7 +13,7 @@ flotilla_library(health
     node_problems.h
     status_codec.h
   PRIVATE_DEPS
-    flotilla::proto_cluster
+    flotilla::proto_client
     flotilla::sharding)
 target_include_directories(flotilla_health PUBLIC ${PROJECT_SOURCE_DIR}/client/include)
 # Its objects are part of the shared client library.

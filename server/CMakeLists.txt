@@ -1,35 +1,6 @@
-# How a node is configured: a table of settings, without gRPC.
-flotilla_library(server_config
-  SOURCES
-    config/available_memory.cc
-    config/breakage.cc
-    config/config_file.cc
-    config/configuration.cc
-    config/memory_budget.cc
-    config/server_options.cc
-    config/settings.cc
-    config/tls_mode.cc
-    config/trace_options.cc
-  HEADERS
-    config/available_memory.h
-    config/breakage.h
-    config/configuration.h
-    config/memory_budget.h
-    config/server_options.h
-    config/settings.h
-    config/tls_mode.h
-    config/trace_options.h
-  DEPS
-    absl::statusor
-    flotilla::base
-    flotilla::server_gateway
-  PRIVATE_DEPS
-    absl::strings
-    yaml-cpp
-)
-
-# Between the public API's messages and the node's values.
-flotilla_library(server_codec
+# From a client's operation to the node and back: the public API's messages, users and their
+# rights, watches, and what a node tells of its cluster.
+flotilla_library(server_gateway
   SOURCES
     core/codec/client_operation.cc
     core/codec/error_codec.cc
@@ -43,33 +14,6 @@ flotilla_library(server_codec
     core/codec/snapshot_read_codec.cc
     core/codec/cross_slot_txn.cc
     core/codec/value_text.cc
-  HEADERS
-    core/codec/client_operation.h
-    core/codec/error_codec.h
-    core/codec/lease_codec.h
-    core/codec/message_parts.h
-    core/codec/operation_codec.h
-    core/codec/reply_codec.h
-    core/codec/request_codec.h
-    core/codec/session_codec.h
-    core/codec/settings_codec.h
-    core/codec/shared_limits.h
-    core/codec/snapshot_read_codec.h
-    core/codec/cross_slot_txn.h
-    core/codec/value_text.h
-  DEPS
-    absl::statusor
-    flotilla::base
-    flotilla::kv
-    flotilla::node
-    flotilla::proto_kv
-  PRIVATE_DEPS
-    absl::strings
-)
-
-# Users, their rights and their limits, and the rows in which the cluster keeps them.
-flotilla_library(server_access
-  SOURCES
     core/access/auth_context.cc
     core/access/guard.cc
     core/access/key_set.cc
@@ -81,33 +25,6 @@ flotilla_library(server_access
     core/access/secrets.cc
     core/access/user_quota.cc
     core/system/system_rows.cc
-  HEADERS
-    core/access/auth_context.h
-    core/access/guard.h
-    core/access/input_budget.h
-    core/access/key_set.h
-    core/access/password_checker.h
-    core/access/policy.h
-    core/access/policy_changes.h
-    core/access/policy_editor.h
-    core/access/policy_watch.h
-    core/access/secrets.h
-    core/access/user_quota.h
-    core/system/system_rows.h
-  DEPS
-    absl::flat_hash_set
-    flotilla::node
-    flotilla::server_codec
-  PRIVATE_DEPS
-    absl::strings
-    argon2
-    flotilla::proto_access_policy
-    OpenSSL::Crypto
-)
-
-# From a client's operation to the node and back, and what a node tells of its cluster.
-flotilla_library(server_gateway
-  SOURCES
     core/codec/cluster_codec.cc
     core/codec/plan_codec.cc
     core/gateway/slot_fan_out.cc
@@ -126,7 +43,38 @@ flotilla_library(server_gateway
     core/gateway/storage_meter.cc
     core/gateway/tracer.cc
     core/gateway/unary_call.cc
+    core/watch/change_feeds.cc
+    core/watch/range_watch.cc
+    core/watch/range_watch_requests.cc
+    core/watch/watch_hub.cc
+    core/watch/watch_index.cc
+    core/watch/watched_range.cc
   HEADERS
+    core/codec/client_operation.h
+    core/codec/error_codec.h
+    core/codec/lease_codec.h
+    core/codec/message_parts.h
+    core/codec/operation_codec.h
+    core/codec/reply_codec.h
+    core/codec/request_codec.h
+    core/codec/session_codec.h
+    core/codec/settings_codec.h
+    core/codec/shared_limits.h
+    core/codec/snapshot_read_codec.h
+    core/codec/cross_slot_txn.h
+    core/codec/value_text.h
+    core/access/auth_context.h
+    core/access/guard.h
+    core/access/input_budget.h
+    core/access/key_set.h
+    core/access/password_checker.h
+    core/access/policy.h
+    core/access/policy_changes.h
+    core/access/policy_editor.h
+    core/access/policy_watch.h
+    core/access/secrets.h
+    core/access/user_quota.h
+    core/system/system_rows.h
     core/codec/cluster_codec.h
     core/codec/plan_codec.h
     core/gateway/answer_budget.h
@@ -147,26 +95,6 @@ flotilla_library(server_gateway
     core/gateway/storage_meter.h
     core/gateway/tracer.h
     core/gateway/unary_call.h
-  DEPS
-    flotilla::base
-    flotilla::node
-    flotilla::server_access
-    flotilla::server_codec
-  PRIVATE_DEPS
-    absl::strings
-    flotilla::proto_cluster
-)
-
-# Watches without their ports.
-flotilla_library(server_watch
-  SOURCES
-    core/watch/change_feeds.cc
-    core/watch/range_watch.cc
-    core/watch/range_watch_requests.cc
-    core/watch/watch_hub.cc
-    core/watch/watch_index.cc
-    core/watch/watched_range.cc
-  HEADERS
     core/watch/change_feeds.h
     core/watch/open_watches.h
     core/watch/range_watch.h
@@ -178,14 +106,21 @@ flotilla_library(server_watch
     core/watch/watch_index.h
     core/watch/watched_range.h
   DEPS
-    flotilla::server_gateway
+    absl::flat_hash_set
+    absl::statusor
+    flotilla::base
+    flotilla::kv
+    flotilla::node
+    flotilla::proto_client
   PRIVATE_DEPS
     absl::strings
-    flotilla::proto_watch
+    argon2
+    flotilla::proto_server
+    OpenSSL::Crypto
 )
 
-# Runs scripts on copies of their keys, and commits their effects.
-flotilla_library(server_scripts
+# The Redis protocol without its sockets, and its scripts.
+flotilla_library(server_redis
   SOURCES
     core/scripts/effects.cc
     core/scripts/evaluation.cc
@@ -199,31 +134,6 @@ flotilla_library(server_scripts
     core/scripts/pause_permits.cc
     core/scripts/reservation.cc
     core/scripts/script_thread.cc
-  HEADERS
-    core/scripts/effects.h
-    core/scripts/evaluation.h
-    core/scripts/expected_reads.h
-    core/scripts/fiber.h
-    core/scripts/field_guesser.h
-    core/scripts/job.h
-    core/scripts/job_batch.h
-    core/scripts/job_runner.h
-    core/scripts/key_guesser.h
-    core/scripts/key_search.h
-    core/scripts/pause_permits.h
-    core/scripts/reservation.h
-    core/scripts/script_cache.h
-    core/scripts/script_thread.h
-  DEPS
-    flotilla::server_gateway
-    flotilla::server_lua
-  PRIVATE_DEPS
-    absl::strings
-)
-
-# The Redis protocol without its sockets.
-flotilla_library(server_redis
-  SOURCES
     core/redis/channel_bus.cc
     core/redis/channel_commands.cc
     core/redis/blocked_clients.cc
@@ -247,6 +157,20 @@ flotilla_library(server_redis
     core/redis/transaction_commands.cc
     core/redis/write_feeds.cc
   HEADERS
+    core/scripts/effects.h
+    core/scripts/evaluation.h
+    core/scripts/expected_reads.h
+    core/scripts/fiber.h
+    core/scripts/field_guesser.h
+    core/scripts/job.h
+    core/scripts/job_batch.h
+    core/scripts/job_runner.h
+    core/scripts/key_guesser.h
+    core/scripts/key_search.h
+    core/scripts/pause_permits.h
+    core/scripts/reservation.h
+    core/scripts/script_cache.h
+    core/scripts/script_thread.h
     core/redis/blocked_clients.h
     core/redis/blocking_command.h
     core/redis/byte_queue.h
@@ -269,7 +193,7 @@ flotilla_library(server_redis
     core/redis/write_feeds.h
   DEPS
     flotilla::server_gateway
-    flotilla::server_scripts
+    flotilla::server_lua
   PRIVATE_DEPS
     absl::strings
 )
@@ -310,26 +234,6 @@ add_custom_command(
   DEPENDS ${page_files} network/console/embed.cmake
   COMMENT "Embedding the console"
   VERBATIM)
-
-# What the console shows.
-flotilla_library(server_console
-  SOURCES
-    network/console/listings_json.cc
-    network/console/status_json.cc
-    ${embedded_files}
-  HEADERS
-    network/console/embedded_files.h
-    network/console/listings_json.h
-    network/console/status_json.h
-  PRIVATE_DEPS
-    absl::strings
-    flotilla::base
-    flotilla::health
-    flotilla::proto_coordination_admin
-    flotilla::proto_debug
-    flotilla::proto_report
-    nlohmann_json::nlohmann_json
-)
 
 # The server without sockets and threads, which flotillad and the simulator both run.
 flotilla_library(server_core
@@ -409,35 +313,32 @@ flotilla_library(server_core
     absl::statusor
     flotilla::base
     flotilla::node
-    flotilla::proto_kv
-    flotilla::server_codec
+    flotilla::proto_client
     flotilla::server_gateway
     flotilla::server_redis
-    flotilla::server_watch
     flotilla::storage
     gRPC::grpc++
   PRIVATE_DEPS
     absl::strings
-    flotilla::proto_auth
-    flotilla::proto_backup
-    flotilla::proto_coordination_admin
-    flotilla::proto_debug
-    flotilla::proto_google_rpc
-    flotilla::proto_health
-    flotilla::proto_snapshot
-    flotilla::proto_upgrade
-    flotilla::proto_watch
-    flotilla::proto_reflection
-    # Whole, because the descriptors of files without messages are only looked up by name.
-    $<LINK_LIBRARY:WHOLE_ARCHIVE,flotilla::proto_cluster_service>
-    $<LINK_LIBRARY:WHOLE_ARCHIVE,flotilla::proto_kv_service>
-    $<LINK_LIBRARY:WHOLE_ARCHIVE,flotilla::proto_lease_service>
+    flotilla::proto_server
     nlohmann_json::nlohmann_json
 )
 
-# The process: sockets, TLS, threads, and the transport between nodes.
+# The process: its settings, sockets, TLS, threads, the console, and the transport between nodes.
 flotilla_library(server
   SOURCES
+    config/available_memory.cc
+    config/breakage.cc
+    config/config_file.cc
+    config/configuration.cc
+    config/memory_budget.cc
+    config/server_options.cc
+    config/settings.cc
+    config/tls_mode.cc
+    config/trace_options.cc
+    network/console/listings_json.cc
+    network/console/status_json.cc
+    ${embedded_files}
     node_disks.cc
     node_host.cc
     node_options.cc
@@ -498,6 +399,17 @@ flotilla_library(server
     process/logging/repeated_events.cc
     process/logging/stage_log.cc
   HEADERS
+    config/available_memory.h
+    config/breakage.h
+    config/configuration.h
+    config/memory_budget.h
+    config/server_options.h
+    config/settings.h
+    config/tls_mode.h
+    config/trace_options.h
+    network/console/embedded_files.h
+    network/console/listings_json.h
+    network/console/status_json.h
     node_disks.h
     node_host.h
     node_options.h
@@ -562,19 +474,18 @@ flotilla_library(server
     process/logging/repeated_events.h
     process/logging/stage_log.h
   DEPS
+    absl::statusor
+    flotilla::base
     flotilla::base_tls
-    flotilla::server_config
     flotilla::server_core
+    flotilla::server_gateway
   PRIVATE_DEPS
     absl::strings
-    flotilla::proto_coordination_admin
-    flotilla::proto_debug
-    flotilla::proto_peer
-    flotilla::proto_relay
-    flotilla::proto_report
-    flotilla::server_console
+    flotilla::health
+    flotilla::proto_server
     nlohmann_json::nlohmann_json
     OpenSSL::SSL
+    yaml-cpp
 )
 # See network/rpc/stream_window.h. Only gRPC's library calls this function.
 set(symbol _ZNK9grpc_core6chttp217StreamFlowControl19DesiredAnnounceSizeEv)
@@ -583,11 +494,9 @@ target_link_options(flotilla_server INTERFACE
 # tcmalloc saves a tenth of a put's CPU time. Sanitizers bring an allocator of their own.
 if(NOT FLOTILLA_SANITIZE)
   target_link_libraries(flotilla_server PRIVATE PkgConfig::TCMALLOC)
-  set_source_files_properties(process/huge_pages.cc process/memory_trimmer.cc PROPERTIES
-    COMPILE_DEFINITIONS FLOTILLA_TCMALLOC)
+  target_compile_definitions(flotilla_server PRIVATE FLOTILLA_TCMALLOC)
 endif()
-set_source_files_properties(process/version.cc PROPERTIES
-  COMPILE_DEFINITIONS FLOTILLA_VERSION="${PROJECT_VERSION}")
+target_compile_definitions(flotilla_server PRIVATE FLOTILLA_VERSION="${PROJECT_VERSION}")
 
-flotilla_executable(flotillad SOURCES main.cc DEPS flotilla::server flotilla::server_config)
+flotilla_executable(flotillad SOURCES main.cc DEPS flotilla::server)
 install(TARGETS flotillad COMPONENT programs)

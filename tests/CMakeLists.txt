@@ -6,6 +6,9 @@ if(FLOTILLA_MOLD)
   string(APPEND CMAKE_CXX_LINK_EXECUTABLE " <OBJECTS>")
 endif()
 
+# Line numbers cost a tenth of the time. The builds for debugging and with sanitizers have them.
+add_compile_options($<$<CONFIG:RelWithDebInfo>:-g0>)
+
 # What every test binary links: its main, and the way to files of the source tree.
 # The definition is set on one file only, so that the tests' other objects are the same in every
 # work tree and the compiler cache can share them.
@@ -24,6 +27,7 @@ set_source_files_properties(support/source_path.cc PROPERTIES
   COMPILE_DEFINITIONS FLOTILLA_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
 target_include_directories(flotilla_test_main PUBLIC ${PROJECT_SOURCE_DIR})
 target_link_libraries(flotilla_test_main PUBLIC GTest::gmock GTest::gtest)
+flotilla_optimize_less(-Og flotilla_test_main)
 flotilla_test(support SOURCES support/test_main_test.cc)
 
 # An ordered map that stands in for LevelDB, and behaves as badly.

@@ -61,3 +61,6 @@ flotilla_executable(reshard_load
     CLI11::CLI11
     flotilla::chaos_reshard
     nlohmann_json::nlohmann_json)
+
+# Most of their code is the templates of CLI11 and of JSON.
+flotilla_optimize_less(-O1 chaos_client flotilla_chaos_calls reshard_load)

@@ -15,7 +15,7 @@ namespace {
 
 constexpr uint64_t kKeysOnTerminal = 20;
 
-std::string InSeconds(int64_t ms) {
+std::string SecondsText(int64_t ms) {
   const int64_t tenths = (ms + 99) / 100;
   return absl::StrCat(tenths / 10, ".", tenths % 10, " s");
 }
@@ -143,7 +143,7 @@ std::string CopyDisplay::DescribeTotals() const {
 std::string CopyDisplay::DescribeProgress() const {
   const std::string activity(only_compares_ ? "comparing" : ActivityOf(phase_, complete_unix_ms_));
   if (complete_unix_ms_ == 0) return activity + ": " + DescribeTotals();
-  const std::string lag = InSeconds(LagMs(context_.environment(), complete_unix_ms_));
+  const std::string lag = SecondsText(LagMs(context_.environment(), complete_unix_ms_));
   if (phase_ != Phase::kScanned) return activity + ": lag " + lag + ", " + DescribeTotals();
   return absl::StrCat(activity, ": lag ", lag, ", ", totals_.written, " written, ", totals_.deleted,
                       " deleted, ", TotalOf(skipped_), " skipped");
@@ -154,7 +154,7 @@ void CopyDisplay::Summarize() {
   MutexLock lock(mu_);
   Environment& environment = context_.environment();
   const int64_t elapsed_ms = std::chrono::ceil<Millis>(environment.now() - started_).count();
-  environment.err << DescribeTotals() << ", " << InSeconds(elapsed_ms) << "\n";
+  environment.err << DescribeTotals() << ", " << SecondsText(elapsed_ms) << "\n";
   if (!skipped_.empty()) environment.err << "note:  skipped: " << DescribeCounts(skipped_) << "\n";
   if (!context_.WantsJson()) return;
   context_.MakePrinter().Print({{"scanned", totals_.scanned},

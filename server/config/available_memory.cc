@@ -56,7 +56,7 @@ std::optional<std::string> CgroupIn(const Mount& mount, const std::string& membe
   return std::nullopt;
 }
 
-std::string ReadWholeFile(const std::string& path) {
+std::string TextOfFile(const std::string& path) {
   std::ostringstream text;
   text << std::ifstream(path).rdbuf();
   return text.str();
@@ -92,7 +92,7 @@ std::optional<uint64_t> CgroupMemoryLimit(const ReadSystemFile& read) {
 uint64_t AvailableMemory() {
   const uint64_t machine = static_cast<uint64_t>(::sysconf(_SC_PHYS_PAGES)) *
                            static_cast<uint64_t>(::sysconf(_SC_PAGESIZE));
-  return std::min(machine, CgroupMemoryLimit(ReadWholeFile).value_or(machine));
+  return std::min(machine, CgroupMemoryLimit(TextOfFile).value_or(machine));
 }
 
 }  // namespace flotilla::server

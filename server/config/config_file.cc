@@ -22,7 +22,7 @@ namespace {
 // The parser needs some hundred bytes of memory for a byte of the worst input.
 constexpr size_t kMaxFileBytes = 256 << 10;
 
-std::string Place(const std::string& file_name, const YAML::Mark& mark) {
+std::string PlaceInFile(const std::string& file_name, const YAML::Mark& mark) {
   return absl::StrCat("file ", file_name, ", line ", mark.line + 1);
 }
 
@@ -40,7 +40,7 @@ class Flattener {
   absl::Status AddMap(const YAML::Node& map, const std::string& prefix) {
     open_maps_.push_back(map);
     for (const auto& entry : map) {
-      const std::string place = Place(file_name_, entry.first.Mark());
+      const std::string place = PlaceInFile(file_name_, entry.first.Mark());
       if (!entry.first.IsScalar()) return Refuse(place, "a name must be plain text");
       FLOTILLA_RETURN_IF_ERROR(Add(prefix + KeyOf(entry.first), entry.second, place));
     }
@@ -180,8 +180,9 @@ absl::StatusOr<std::vector<Assignment>> ReadConfigText(const std::string& text,
   } catch (const YAML::Exception& error) {
     // The parser has only these words for reaching its limit of depth.
     const bool is_too_deep = error.msg == YAML::ErrorMsg::BAD_FILE;
-    return absl::InvalidArgumentError(absl::StrCat(
-        Place(file_name, error.mark), ": ", is_too_deep ? "it is nested too deeply" : error.msg));
+    return absl::InvalidArgumentError(
+        absl::StrCat(PlaceInFile(file_name, error.mark), ": ",
+                     is_too_deep ? "it is nested too deeply" : error.msg));
   }
   return settings.assignments();
 }

@@ -27,5 +27,5 @@ flotilla_test(copy
     copy/follower_test.cc
     copy/parsing_test.cc
   DEPS
-    flotilla::cli_copy
+    flotilla::cli_commands
     flotilla::testing)

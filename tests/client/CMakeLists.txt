@@ -37,8 +37,7 @@ flotilla_test(client
     wire_codec_test.cc
   DEPS
     flotilla::client
-    flotilla::proto_cluster_service
-    flotilla::proto_kv_service
+    flotilla::proto_client
     flotilla::testing
 )
 
@@ -59,9 +58,7 @@ flotilla_test(client_grpc
     coordination/watch_channel_test.cc
   DEPS
     flotilla::client
-    flotilla::proto_cluster_service
-    flotilla::proto_kv_service
-    flotilla::proto_watch
+    flotilla::proto_client
     flotilla::testing
   LABEL grpc
 )

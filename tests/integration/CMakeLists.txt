@@ -23,8 +23,7 @@ add_executable(client_integration_test
   ../client/contract/coordination_contract_leases.cc
   ../client/contract/coordination_contract_watches.cc)
 target_link_libraries(client_integration_test PRIVATE flotilla::client GTest::gmock_main)
-target_compile_options(client_integration_test PRIVATE -O0)
-set_target_properties(client_integration_test PROPERTIES UNITY_BUILD ${FLOTILLA_UNITY})
+flotilla_compile_as_test(client_integration_test)
 
 add_executable(hiredis_counter redis/hiredis_counter.cc)
 target_link_libraries(hiredis_counter PRIVATE hiredis)

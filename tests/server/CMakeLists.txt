@@ -43,10 +43,9 @@ flotilla_test(server
   DEPS
     PkgConfig::HTTPLIB
     flotilla::client_core
-    flotilla::proto_access_policy
+    flotilla::proto_server
     flotilla::server
-    flotilla::server_codec
-    flotilla::server_config
+    flotilla::server_gateway
     flotilla::server_lua
     flotilla::simulation
     nlohmann_json::nlohmann_json
@@ -64,9 +63,9 @@ flotilla_test(server_grpc
     network/send_queue_test.cc
     core/session_pool_test.cc
   DEPS
-    flotilla::proto_google_rpc
-    flotilla::proto_peer
+    flotilla::proto_client
+    flotilla::proto_server
     flotilla::server
-    flotilla::server_codec
+    flotilla::server_gateway
   LABEL grpc
 )

@@ -242,9 +242,7 @@ flotilla_library(simulation_worlds
     flotilla::storage
   PRIVATE_DEPS
     flotilla::client_codec
-    flotilla::proto_cluster
-    flotilla::proto_google_rpc
-    flotilla::proto_kv
+    flotilla::proto_client
 )
 
 # Counts and loses single messages between nodes.
@@ -300,49 +298,34 @@ flotilla_library(simulation_backup
 
 add_subdirectory(store)
 
-# Replicas that are compared, and whose rows are damaged.
-flotilla_library(simulation_scrub
+# The list of all worlds, and two more of them: replicas that are compared, and whose rows are
+# damaged, and nodes of several releases.
+flotilla_library(simulation_all
   SOURCES
+    worlds.cc
+    cluster/healing_cluster.cc
     scrub/row_damage.cc
     scrub/scrub_world.cc
-  HEADERS
-    scrub/row_damage.h
-    scrub/scrub_world.h
-  DEPS
-    flotilla::simulation_worlds
-  PRIVATE_DEPS
-    absl::strings
-    flotilla::simulation_store
-)
-
-# Nodes of several releases.
-flotilla_library(simulation_upgrade
-  SOURCES
-    cluster/healing_cluster.cc
     upgrade/newer_requests.cc
     upgrade/released_formats.cc
     upgrade/upgrade_world.cc
     upgrade/upgrader.cc
     upgrade/version_judge.cc
   HEADERS
+    worlds.h
     cluster/healing_cluster.h
+    scrub/row_damage.h
+    scrub/scrub_world.h
     upgrade/newer_requests.h
     upgrade/released_formats.h
     upgrade/upgrade_world.h
     upgrade/upgrader.h
     upgrade/version_judge.h
   DEPS
-    flotilla::proto_kv
-    flotilla::simulation_worlds
+    flotilla::proto_client
+    flotilla::simulation_store
   PRIVATE_DEPS
     absl::strings
-    flotilla::simulation_store
-)
-
-flotilla_library(simulation_all
-  SOURCES worlds.cc
-  HEADERS worlds.h
-  DEPS flotilla::simulation_scrub flotilla::simulation_store flotilla::simulation_upgrade
 )
 
 flotilla_test(simulation
@@ -484,3 +467,6 @@ flotilla_executable(check_history
 )
 
 add_subdirectory(large)
+
+# They only parse options. Their templates are linked last (tests/CMakeLists.txt).
+flotilla_optimize_less(-Og check_history simulate simulate_large)

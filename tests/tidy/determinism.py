@@ -16,6 +16,7 @@ SHELLS = (
     "bench/",
     "chaos/",
     "cli/",
+    "cmake/",
     "client/examples/",
     "client/shell/",
     "packaging/",

@@ -38,7 +38,7 @@ ScanRow RowOf(v1::KeyValue& row) {
           .is_leased = row.is_leased()};
 }
 
-void EncodeRow(ScanRow row, v1::KeyValue* out) {
+void EncodeScanRow(ScanRow row, v1::KeyValue* out) {
   out->set_key(std::move(row.key));
   out->set_value(std::move(row.value));
   out->set_version(row.version);
@@ -172,7 +172,7 @@ void PagedScan::OnDone(const node::Error& error) {
 
 void PagedScan::EncodeMergedPage(v1::ScanResponse& page) {
   sharding::ScanMerge::Page merged = merge_->Merge();
-  for (ScanRow& row : merged.rows) EncodeRow(std::move(row), page.add_rows());
+  for (ScanRow& row : merged.rows) EncodeScanRow(std::move(row), page.add_rows());
   page.set_count(merged.count);
   if (merged.resume_key.has_value()) {
     page.set_next_page_token(

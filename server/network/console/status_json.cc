@@ -34,7 +34,7 @@ Json ListOf(const Items& items, Convert convert) {
   return list;
 }
 
-ClusterStatus Merge(const std::vector<NodeAnswer>& answers) {
+ClusterStatus StatusOfCluster(const std::vector<NodeAnswer>& answers) {
   ClusterStatus cluster;
   for (const NodeAnswer& answer : answers) {
     NodeStatus& node = cluster.nodes.emplace_back();
@@ -232,7 +232,7 @@ Json BucketBounds() {
 }  // namespace
 
 std::string ClusterJson(const std::vector<NodeAnswer>& answers, const Viewer& viewer) {
-  const ClusterStatus cluster = Merge(answers);
+  const ClusterStatus cluster = StatusOfCluster(answers);
   const std::optional<ShardStatus> directory = cluster.directory_shard();
   const auto node_json = [&](const ClusterNode& node) { return NodeJson(node, answers); };
   return TextOf({{"node_id", answers.front().node_id},

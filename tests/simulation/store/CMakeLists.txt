@@ -48,7 +48,7 @@ flotilla_library(simulation_store_checks
   DEPS
     absl::str_format
     absl::strings
-    flotilla::proto_access_policy
+    flotilla::proto_server
     flotilla::simulation_backup
 )
 # The stored policy and the client library each have a namespace `internal`.
@@ -103,9 +103,8 @@ flotilla_library(simulation_store
     flotilla::simulation_store_checks
     flotilla::simulation_traffic
   PRIVATE_DEPS
-    flotilla::proto_coordination_admin
-    flotilla::proto_snapshot
-    flotilla::proto_watch
+    flotilla::proto_client
+    flotilla::proto_server
     OpenSSL::Crypto
 )
 
