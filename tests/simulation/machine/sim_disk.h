@@ -115,6 +115,11 @@ class SimDisk : public Disk {
   // before the file was written elsewhere and synced again, the write is where it belongs.
   void MisdirectNextWrite(std::string prefix, bool until_vouched);
 
+  // The disk as readers see it now, as a snapshot of its machine would hold it.
+  SimDirTree TakeImage() const { return tree_.Clone(); }
+  // Replaces all contents by an image, of this disk or of another. No process may use the disk.
+  void RestoreImage(const SimDirTree& image) { tree_ = image.Clone(); }
+
   // Nothing is left. No file may be open.
   void Wipe() { tree_ = SimDirTree(); }
 
