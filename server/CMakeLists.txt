@@ -487,6 +487,8 @@ flotilla_library(server
     OpenSSL::SSL
     yaml-cpp
 )
+# It includes the client library, which has a namespace `internal`, as the peers' messages do.
+set_source_files_properties(network/console/status_json.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 # See network/rpc/stream_window.h. Only gRPC's library calls this function.
 set(symbol _ZNK9grpc_core6chttp217StreamFlowControl19DesiredAnnounceSizeEv)
 target_link_options(flotilla_server INTERFACE
