@@ -35,6 +35,7 @@ LevelDBEnv::LevelDBEnv(const LevelDBWorld& world, std::string dir, Mode mode, Di
       mode_(mode),
       found_manifest_{found.manifest_number, found.manifest_bytes},
       listener_(std::move(listener)),
+      current_manifests_{found.manifest_number},
       tables_(std::move(found.tables)) {}
 
 // --- What the engine tells and asks.
@@ -131,7 +132,8 @@ leveldb::Status LevelDBEnv::WriteFailed(const std::string& path, const absl::Sta
     world_.compaction_room.RanOut(dir_, job, world_.disk.FreeBytes(dir_).value_or(0));
   }
   for (const std::string& table : useless) {
-    // LevelDB holds them open, so a removal would free nothing. The next opening removes them.
+    // No record of the MANIFEST names them, and after this failure none is written. LevelDB holds
+    // them open, so a removal would free nothing. The next opening removes them.
     const auto file = world_.disk.Open(table, OpenMode::kReadWrite);
     if (file.ok()) (*file)->Truncate(0).IgnoreError();
   }
@@ -211,8 +213,18 @@ leveldb::Status LevelDBEnv::GetFileSize(const std::string& path, uint64_t* size)
 
 // --- Files that are written.
 
+bool LevelDBEnv::IsKnown(const LevelDBFileName& name) const {
+  MutexLock lock(mu_);
+  if (name.kind == Kind::kManifest) return current_manifests_.contains(name.number);
+  return name.kind == Kind::kTable && tables_.contains(name.number);
+}
+
 absl::Status LevelDBEnv::CreateFresh(const std::string& path, std::unique_ptr<File>* file) {
   FLOTILLA_RETURN_IF_ERROR(CheckAlive());
+  // A file of this name can only be the leftover of a crash, which the database does not name.
+  if (IsKnown(LevelDBFileName::Parse(path))) {
+    return absl::DataLossError(path + " is in use, but its number is given out again");
+  }
   absl::Status removed = world_.disk.Remove(path);
   if (!removed.ok() && !absl::IsNotFound(removed)) return removed;
   FLOTILLA_ASSIGN_OR_RETURN(*file, world_.disk.Open(path, OpenMode::kCreate));
@@ -294,21 +306,38 @@ absl::Status LevelDBEnv::Synced(const std::string& path, uint64_t bytes) {
 
 leveldb::Status LevelDBEnv::RenameFile(const std::string& from, const std::string& to) {
   if (mode_ == Mode::kReadOnly) return leveldb::Status::OK();
+  // LevelDB renames only the new CURRENT, which has the number of the MANIFEST that it names.
+  const uint64_t manifest = LevelDBFileName::Parse(from).number;
+  {
+    MutexLock lock(mu_);
+    current_manifests_.insert(manifest);
+  }
   absl::Status status = CheckAlive();
   if (status.ok()) status = world_.disk.Rename(from, to);
   if (!status.ok()) return Remember(status);
   status = world_.disk.SyncDir(dir_);
-  if (!status.ok()) Fatal(status);
-  return ToLevelDB(status);
+  if (!status.ok()) {
+    Fatal(status);
+    return ToLevelDB(status);
+  }
+  MutexLock lock(mu_);
+  current_manifests_ = {manifest};
+  return leveldb::Status::OK();
 }
 
 // --- Files that go.
 
+// A table may go once a synced record of the MANIFEST has replaced it, and a MANIFEST once CURRENT
+// durably names another. LevelDB asks for that, but it takes a call that has failed for one without
+// effect: it would remove the new MANIFEST after a failed rename that the disk has carried out.
 leveldb::Status LevelDBEnv::RemoveFile(const std::string& path) {
   if (mode_ == Mode::kReadOnly) return leveldb::Status::OK();
   const absl::Status alive = CheckAlive();
   if (!alive.ok()) return ToLevelDB(alive);
   const LevelDBFileName name = LevelDBFileName::Parse(path);
+  if (IsKnown(name) && (name.kind == Kind::kManifest || !CheckWritable().ok())) {
+    return leveldb::Status::IOError("the next opening may need it", path);
+  }
   // LevelDB's request to remove the log proves durability, even if the removal fails.
   if (name.kind == Kind::kLog) LogRemoved(name.number);
   if (name.kind != Kind::kTable) return ToLevelDB(world_.disk.Remove(path));

@@ -23,6 +23,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -174,6 +175,8 @@ class LevelDBEnv final : public leveldb::Env {
   bool RefusesMemtable();
   absl::Status CreateEmptyLog(const std::string& path, uint64_t number);
   absl::Status CreateFresh(const std::string& path, std::unique_ptr<File>* file);
+  // Whether the next opening may need this MANIFEST or table, as far as its name tells.
+  bool IsKnown(const LevelDBFileName& name) const;
   void LogRemoved(uint64_t number);
   // A file of this name is synced up to `bytes`.
   absl::Status Synced(const std::string& path, uint64_t bytes);
@@ -208,6 +211,8 @@ class LevelDBEnv final : public leveldb::Env {
   // What had been replaced just before each open snapshot, oldest first.
   std::vector<Replacements> snapshots_ ABSL_GUARDED_BY(mu_);
   ManifestPosition manifest_ ABSL_GUARDED_BY(mu_);
+  // The MANIFESTs that CURRENT may name. There are two until its replacement is durable.
+  std::set<uint64_t> current_manifests_ ABSL_GUARDED_BY(mu_);
   // A table of an earlier opening is known from the MANIFEST. LevelDB opens a new one as soon as it
   // is written, and it is known from then on.
   std::map<uint64_t, TableIdentity> tables_ ABSL_GUARDED_BY(mu_);

@@ -74,8 +74,7 @@ absl::Status SnapshotWriter::Start() {
 }
 
 absl::Status SnapshotWriter::CreateDir() {
-  FLOTILLA_RETURN_IF_ERROR(disk_.RemoveTree(dir_));
-  FLOTILLA_RETURN_IF_ERROR(disk_.CreateDir(dir_));
+  FLOTILLA_RETURN_IF_ERROR(CreateEmptyDir(disk_, dir_));
   return AdvanceFiles();
 }
 

@@ -86,7 +86,7 @@ class SnapshotReader {
 class SnapshotWriter {
  public:
   SnapshotWriter(Disk& disk, std::string dir, const SnapshotManifest& manifest);
-  // Creates the directory, empty: what an earlier attempt left is removed.
+  // Creates the directory. kAlreadyExists if it holds files: only the caller knows if they may go.
   absl::Status Start();
   // kDataLoss when a checksum differs, of the chunk or of a file that it completes. Once a file
   // could not be created, written or completed, every further call returns the same error.

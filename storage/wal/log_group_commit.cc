@@ -185,8 +185,12 @@ uint64_t GroupCommitLog::ReleasableBytes() const {
 // Releases segments only after a durable batch has declared them unneeded. Recovery then accepts
 // their absence, and whatever superseded them is durable too (clickhouse#112101).
 void GroupCommitLog::ReleaseSegments() {
+  SegmentNumber end = writer_.durable_first_needed();
+  if (segments_.empty() || segments_.oldest().number >= end) return;
+  // The declaration may be an earlier process's. What a group of this one refers to stays.
+  end = std::min(end, FirstInUse(writer_.durable_lsn().next()));
   std::vector<SegmentNumber> released;
-  while (segments_.size() > 1 && segments_.oldest().number < writer_.durable_first_needed() &&
+  while (segments_.size() > 1 && segments_.oldest().number < end &&
          segments_.oldest().readers == 0) {
     released.push_back(segments_.oldest().number);
     segments_.PopOldest();

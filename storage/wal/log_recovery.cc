@@ -260,6 +260,7 @@ absl::Status GiveBackRest(const LogOptions& options, Disk& disk, File& file, Rec
   if (absl::IsResourceExhausted(copied)) return absl::OkStatus();
   FLOTILLA_RETURN_IF_ERROR(copied);
   FLOTILLA_RETURN_IF_ERROR(file.Sync());
+  // No acknowledged batch follows the footer: ReadLog has refused a log with a damaged end.
   FLOTILLA_RETURN_IF_ERROR(file.Truncate(bytes));
   FLOTILLA_RETURN_IF_ERROR(file.Sync());
   log.segments.CutNewest(bytes);

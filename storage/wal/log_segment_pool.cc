@@ -180,6 +180,8 @@ void SegmentPool::StartPreparation() {
     job->path = std::move(spares_.back());
     spares_.pop_back();
   }
+  // The job overwrites the file, and may truncate or remove it. Only a spare holds no records.
+  FLOTILLA_CHECK(IsSpareFileName(job->path.substr(job->path.rfind('/') + 1)));
   sequence_->Run([job, &disk = disk_] { CarryOut(disk, *job); },
                  [this, job] { FinishPreparation(*job); });
 }
@@ -244,6 +246,8 @@ void SegmentPool::RecycleNext() {
   recycling_ = true;
   auto job = std::make_shared<Recycling>();
   job->segment = superseded_.front();
+  // The log passes only segments that a batch in a later segment has superseded.
+  FLOTILLA_CHECK_LT(job->segment.next(), next_);
   superseded_.pop_front();
   job->is_distrusted = job->segment <= distrusted_;
   job->keep = spares_.size() < kSparesMax && !job->is_distrusted;

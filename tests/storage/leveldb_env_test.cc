@@ -253,6 +253,43 @@ TEST_F(LevelDBEnvTest, AFailedJobFreesItsTablesExceptThatOfAFlushInItsMiddle) {
   EXPECT_EQ(value, "flushed");
 }
 
+// A network file system can report an error for a call that it has carried out.
+TEST_F(LevelDBEnvTest, ARenameThatFailsButTakesEffectLeavesTheDatabaseWhole) {
+  struct UnsureDisk : simulation::SimDisk {
+    using SimDisk::SimDisk;
+    absl::Status Rename(const std::string& from, const std::string& to) override {
+      const absl::Status renamed = SimDisk::Rename(from, to);
+      return is_unsure ? absl::InternalError("timed out") : renamed;
+    }
+    bool is_unsure = false;
+  } disk(1);
+  OpenFiles files{disk, 2};
+  LevelDBOpener opener{{disk, clock_, pool_, files, on_fatal_, room_}, {}};
+  const auto open = [&](bool create) {
+    return opener
+        .Open(kDir, LevelDBEnv::Mode::kReadWrite, "", create, [](WrittenPoint, ManifestPosition) {})
+        .status();
+  };
+  ASSERT_EQ(open(/*create=*/true), absl::OkStatus());
+  disk.is_unsure = true;
+  ASSERT_FALSE(open(/*create=*/false).ok());
+  disk.is_unsure = false;
+  EXPECT_EQ(open(/*create=*/false), absl::OkStatus());
+}
+
+TEST_F(LevelDBEnvTest, FilesThatTheDatabaseMayNameAreNeitherReplacedNorRemoved) {
+  WriteSynced(env_, kTable, "rows");
+  WriteSynced(env_, "db/MANIFEST-000004", "edits");
+  LevelDBEnv env(world_, kDir, LevelDBEnv::Mode::kReadWrite,
+                 DirState{.exists = true, .manifest_number = 4, .tables = {{5, {}}}}, nullptr);
+  leveldb::WritableFile* file = nullptr;
+  EXPECT_FALSE(env.RemoveFile("db/MANIFEST-000004").ok());
+  EXPECT_FALSE(env.NewWritableFile(kTable, &file).ok());
+  EXPECT_FALSE(env.RemoveFile(kTable).ok()) << "after a failed write";
+  EXPECT_EQ(Contents(kTable), "rows");
+  EXPECT_EQ(Contents("db/MANIFEST-000004"), "edits");
+}
+
 // A checkpoint shares tables by hard links.
 TEST_F(LevelDBEnvTest, ATableCreatedAgainLeavesItsOldContentsToOthers) {
   WriteSynced(env_, kTable, "shared");

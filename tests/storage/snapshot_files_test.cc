@@ -67,6 +67,7 @@ class SnapshotFiles : public ::testing::Test {
 
 TEST_F(SnapshotFiles, TravelInChunksOfAnySize) {
   for (const size_t size : {1, 7, 999, 1000, 1001, 100000}) {
+    ASSERT_TRUE(disk_.RemoveTree(kTo).ok());
     SnapshotWriter writer(disk_, kTo, manifest_);
     ASSERT_TRUE(writer.Start().ok());
     for (const SnapshotChunk& chunk : ReadAll(size)) {
@@ -197,17 +198,12 @@ TEST_F(SnapshotFiles, NothingIsFinishedWithoutItsLastByte) {
   EXPECT_TRUE(writer.Finish().ok());
 }
 
-TEST_F(SnapshotFiles, AFreshAttemptRemovesWhatTheLastOneLeft) {
-  {
-    SnapshotWriter writer(disk_, kTo, manifest_);
-    ASSERT_TRUE(writer.Start().ok());
-    ASSERT_TRUE(writer.Write(ReadAll(300).front()).ok());
-  }
-  ASSERT_TRUE(ReplaceFileDurably(disk_, JoinPath(kTo, "stray"), "x").ok());
+TEST_F(SnapshotFiles, AWriterDeletesNothingThatIsInItsDirectory) {
   SnapshotWriter writer(disk_, kTo, manifest_);
   ASSERT_TRUE(writer.Start().ok());
   for (const SnapshotChunk& chunk : ReadAll(512)) ASSERT_TRUE(writer.Write(chunk).ok());
   ASSERT_TRUE(writer.Finish().ok());
+  EXPECT_TRUE(absl::IsAlreadyExists(SnapshotWriter(disk_, kTo, manifest_).Start()));
   ExpectSameFiles();
 }
 
