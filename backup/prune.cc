@@ -212,12 +212,24 @@ class Pruner {
     return Write(kFirstPointName, EncodePoint(first_, PointVersion::k2));
   }
 
+  // The user has asked for the old points to go. A file may go with them if no kept point names it:
+  // Run has checked the files that those name, and Write has read the new ones back.
   absl::Status RemoveUnusedFiles() {
     FLOTILLA_ASSIGN_OR_RETURN(auto lock, LockFiles());
     FLOTILLA_RETURN_IF_ERROR(catalog_.LoadNewPoints(store_));
     FLOTILLA_RETURN_IF_ERROR(catalog_.damage());
+    std::vector<const Point*> kept = KeptPoints();
+    // A restore will read the stored first point, so that is the one to ask.
+    Point stored;
+    if (first_.number > 1 && !options_.dry_run) {
+      FLOTILLA_ASSIGN_OR_RETURN(stored, ReadPoint(store_, kFirstPointName));
+      if (stored.number != first_.number || stored.cluster != first_.cluster) {
+        return absl::DataLossError(std::string(kFirstPointName) + " has been replaced meanwhile");
+      }
+      kept.front() = &stored;
+    }
     std::set<std::string> used;
-    for (const Point* point : KeptPoints()) {
+    for (const Point* point : kept) {
       for (const Base& base : point->bases) {
         for (const storage::SnapshotFile& table : base.manifest.files) used.insert(NameOf(table));
       }
@@ -248,7 +260,7 @@ class Pruner {
 
   absl::Status Write(const std::string& name, std::string_view bytes) {
     result_.written_bytes += bytes.size();
-    return options_.dry_run ? absl::OkStatus() : store_.Put(name, bytes);
+    return options_.dry_run ? absl::OkStatus() : store_.PutAndVerify(name, bytes);
   }
 
   absl::StatusOr<std::unique_ptr<FileLock>> LockFiles() {

@@ -9,11 +9,14 @@
 #include "base/check.h"
 #include "base/status_macros.h"
 #include "kv/command.h"
+#include "storage/durable_dir.h"
 
 namespace flotilla::backup {
 
 absl::StatusOr<std::unique_ptr<RebuiltShard>> RebuiltShard::Make(const Workshop& workshop,
                                                                  const Recipe& recipe) {
+  // The destructor removes the directory, so it must hold nothing of anybody else.
+  FLOTILLA_RETURN_IF_ERROR(storage::CreateEmptyDir(workshop.disk, workshop.dir));
   std::unique_ptr<RebuiltShard> shard(new RebuiltShard(workshop, recipe.mark.shard));
   FLOTILLA_RETURN_IF_ERROR(shard->Open(recipe.checkpoint));
   for (const Recipe::Leg& leg : recipe.legs) {
@@ -31,13 +34,13 @@ absl::StatusOr<std::unique_ptr<RebuiltShard>> RebuiltShard::Make(const Workshop&
 
 RebuiltShard::~RebuiltShard() {
   engine_.reset();
-  // The scratch directory goes as a whole in the end.
+  // Both hold only what was made from the backup's files, which stay. What cannot be removed here
+  // goes with the scratch directory.
   (void)workshop_.disk.RemoveTree(workshop_.dir);
   (void)workshop_.disk.RemoveTree(checkpoint_dir());
 }
 
 absl::Status RebuiltShard::Open(const Base& checkpoint) {
-  FLOTILLA_RETURN_IF_ERROR(workshop_.disk.CreateDir(workshop_.dir));
   for (const storage::SnapshotFile& table : checkpoint.manifest.files) {
     FLOTILLA_ASSIGN_OR_RETURN(const std::string bytes, ReadTable(workshop_.store, table));
     FLOTILLA_ASSIGN_OR_RETURN(

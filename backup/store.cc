@@ -51,6 +51,26 @@ absl::Status DirStore::Put(const std::string& name, std::string_view bytes) {
   return ReplaceFileDurably(disk_, JoinPath(root_, name), bytes);
 }
 
+absl::Status DirStore::PutAndVerify(const std::string& name, std::string_view bytes) {
+  if (ParentDir(name) == kPointsDir) FLOTILLA_RETURN_IF_ERROR(Sync(kTablesDir));
+  const std::string path = JoinPath(root_, name);
+  const std::string temporary = path + ".tmp";
+  FLOTILLA_ASSIGN_OR_RETURN(const std::unique_ptr<File> file,
+                            disk_.Open(temporary, OpenMode::kCreateOrReuse));
+  FLOTILLA_RETURN_IF_ERROR(file->Truncate(0));
+  FLOTILLA_RETURN_IF_ERROR(file->Write(0, bytes));
+  FLOTILLA_RETURN_IF_ERROR(file->Sync());
+  FLOTILLA_RETURN_IF_ERROR(file->DropCache());
+  FLOTILLA_ASSIGN_OR_RETURN(const std::string stored, file->Read(0, bytes.size() + 1));
+  FLOTILLA_RETURN_IF_ERROR(file->Close());
+  if (stored != bytes) {
+    return WithHint(absl::DataLossError(name + " differs from what has just been written"),
+                    "check the disk; the backup still has the files that this one would replace");
+  }
+  FLOTILLA_RETURN_IF_ERROR(disk_.Rename(temporary, path));
+  return disk_.SyncDir(ParentDir(path));
+}
+
 absl::Status DirStore::Sync(const char* dir) {
   absl::Status synced = disk_.SyncDir(JoinPath(root_, dir));
   return absl::IsNotFound(synced) ? absl::OkStatus() : synced;

@@ -61,10 +61,13 @@ class DirStore final : public Store {
   absl::StatusOr<std::vector<std::string>> List(const std::string& dir) override;
   absl::StatusOr<std::unique_ptr<FileLock>> Lock(const char* name) override;
 
+  // Like Put, for a file that makes others needless. It gets its name only after it has been read
+  // back from the device. kDataLoss when it differs; an older file of that name then stays.
+  absl::Status PutAndVerify(const std::string& name, std::string_view bytes);
   absl::StatusOr<uint64_t> SizeOf(const std::string& name);
   // Makes the names in one of the three directories durable, whichever process has put them there.
   absl::Status Sync(const char* dir);
-  // A crash may bring the file back.
+  // A crash may bring the file back. Only Prune can tell that a file is needless.
   absl::Status Remove(const std::string& name);
 
  private:

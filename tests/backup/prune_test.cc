@@ -130,6 +130,27 @@ TEST_F(PruneTest, NothingGoesIfWhatStaysIsDamaged) {
   EXPECT_EQ(Files(), files);
 }
 
+TEST_F(PruneTest, NothingGoesForAFileThatTheDiskHasNotStored) {
+  MakeHistory();
+  for (const char* dir : {kPointsDir, kTablesDir, kLogDir}) {
+    SCOPED_TRACE(dir);
+    disk_.MisdirectNextWrite(JoinPath("backup", dir), /*until_vouched=*/false);
+    EXPECT_TRUE(absl::IsDataLoss(TryPrune({}).status()));
+    ASSERT_TRUE(Restores(At(5)));
+  }
+  ASSERT_TRUE(TryPrune({}).ok());
+  EXPECT_TRUE(Restores(At(5)));
+}
+
+TEST_F(PruneTest, AScratchDirectoryWithOtherFilesIsRefusedAndKept) {
+  MakeHistory();
+  const std::string file = JoinPath(workshop().dir, "notes");
+  ASSERT_TRUE(scratch_.disk.CreateDir(workshop().dir).ok());
+  ASSERT_TRUE(ReplaceFileDurably(scratch_.disk, file, "x").ok());
+  EXPECT_TRUE(absl::IsAlreadyExists(TryPrune({}).status()));
+  EXPECT_TRUE(scratch_.disk.Exists(file).value());
+}
+
 TEST_F(PruneTest, OnlyTheLeftoversOfABackupGoWithItsFiles) {
   MakeHistory();
   for (const char* name : {"tables/0000000001-0000000001-x.tmp", "tables/README", "log/notes",
