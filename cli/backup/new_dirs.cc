@@ -23,6 +23,7 @@ void NewDirs::RemoveIfUnused() const {
   const std::filesystem::path& root = missing_.front();
   // The last one marks the directory as a backup's, so a later run accepts what a crash leaves.
   const auto dirs = {backup::kTablesDir, backup::kLogDir, backup::kPointsDir};
+  // This command has made the root, and the lock files are all that it holds.
   std::error_code unknown;
   for (const char* dir : dirs) {
     if (!std::filesystem::is_empty(root / dir, unknown)) return;

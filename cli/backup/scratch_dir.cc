@@ -63,6 +63,7 @@ ScratchDir::~ScratchDir() {
 
 void ScratchDir::RemoveWhenTold() const {
   while (::sem_wait(&told) != 0) continue;
+  // mkdtemp has made the directory for this process alone, so it holds only work files.
   // The work goes on beside this, and may add a file while the directory is being removed.
   std::error_code error;
   for (int tries = 0; tries < 100 && std::filesystem::exists(path_, error); ++tries) {

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "absl/hash/hash.h"
+#include "base/check.h"
 #include "base/status_macros.h"
 #include "kv/redis/collections/members.h"
 #include "kv/redis/collections/stream.h"
@@ -126,6 +127,9 @@ absl::StatusOr<KeyResult> KeySync::Sync(const std::string& key, Item wanted, con
     result.action = KeyResult::Action::kWritten;
   } else if (!wanted.has_data() && allowed_.remove &&
              (result.skipped.empty() || allowed_.overwrite)) {
+    // The user has asked for it with --delete or --follow. The source has just been asked for this
+    // key, and lacks it or has a value that cannot be copied, which outdates the target's.
+    FLOTILLA_CHECK(found.has_data());
     FLOTILLA_RETURN_IF_ERROR(sides_.writer.Delete(key));
     result.action = KeyResult::Action::kDeleted;
   } else if (!is_ending(wanted) || !is_ending(found)) {

@@ -52,6 +52,7 @@ bool ForbidsReplacing(int error) {
 
 OutputFile::~OutputFile() {
   if (file_ != nullptr) std::fclose(file_);
+  // This object has created the name, and the command has failed before the file was whole.
   if (aside_has_name_) unlink(aside_.c_str());
 }
 
@@ -101,6 +102,7 @@ bool OutputFile::Write(std::string_view bytes) {
 
 bool OutputFile::Commit() {
   if (touched_) return std::fflush(file_) == 0;
+  // The user has named the target, and its older content goes only for a whole, synced file.
   if (!Sync(file_)) return false;
   if (aside_.empty()) return CopyIntoTarget();
   if (Rename()) return SyncDir(target_.parent_path());

@@ -9,6 +9,7 @@ import sys
 sys.dont_write_bytecode = True
 
 import binaries  # noqa: E402  (bytecode is switched off first)
+import deletions  # noqa: E402
 import determinism  # noqa: E402
 import house  # noqa: E402
 import layering  # noqa: E402
@@ -20,8 +21,9 @@ import sizes  # noqa: E402
 import source_tree  # noqa: E402
 import wording  # noqa: E402
 
-CHECKS = [check for module in (layering, rooms, determinism, sizes, wording, prose, house)
-          for check in module.CHECKS] + binaries.CHECKS + local_names.CHECKS + limits.CHECKS
+CHECKS = [check for module in (layering, rooms, determinism, sizes, wording, prose, house,
+                               binaries, local_names, limits, deletions)
+          for check in module.CHECKS]
 
 
 def report(name, complaints):
