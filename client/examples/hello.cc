@@ -1,4 +1,4 @@
-// The program of the README. `value()` ends the program with the error if a call has failed.
+// A first program (docs/client.md). `value()` ends the program with the error if a call has failed.
 #include <flotilla/client.h>
 
 #include <cstdlib>

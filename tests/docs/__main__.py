@@ -24,12 +24,11 @@ from tests.suite.counts import NOT_HERE
 class Page:
     path: str
     setup: Callable[[pathlib.Path], AbstractContextManager[runner.Shells]]
-    # A "## " heading: only this section runs, and the entry for the whole page leaves it out.
-    section: str | None = None
 
 
 PAGES = [
     Page("README.md", setups.checkout),
+    Page("docs/client.md", setups.checkout),
     Page("docs/three-machines.md", setups.machines),
     Page("docs/cli.md", setups.default_cluster),
     Page("docs/recipes.md", setups.default_cluster),
@@ -40,22 +39,16 @@ PAGES = [
 ]
 # These need the image, whose first build takes minutes, so scripts/compose-test runs them.
 DOCKER_PAGES = [
-    Page("README.md", setups.checkout_with_docker, section="With Docker"),
     Page("docs/docker.md", setups.checkout_with_docker),
 ]
 
 
 def blocks_to_run(page: Page) -> list[Block]:
     """Lists the blocks that it leaves out."""
-    separate = {other.section for other in PAGES + DOCKER_PAGES if other.path == page.path}
     blocks = []
     for block in shell_blocks((SOURCE / page.path).read_text(encoding="utf-8")):
-        if page.section not in (None, block.section):
-            continue
         if block.language != "console" and not block.file:
             print(f"{page.path}:{block.line}: not run: {'; '.join(block.lines)}")
-        elif page.section is None and block.section in separate:
-            print(f"{page.path}:{block.line}: left to make compose-test")
         else:
             blocks.append(block)
     return blocks

@@ -162,7 +162,7 @@ def test_logins(tests: pathlib.Path, make_cluster: MakeCluster, tmp_path: pathli
 
 def test_the_manual(make_cluster: MakeCluster, tmp_path: pathlib.Path) -> None:
     """Installs from a git URL, and runs the examples. A comment after a Println is its output."""
-    examples = blocks("README.md", "go") + blocks("docs/go.md", "go")
+    examples = blocks("docs/go.md", "go")
     calls = "".join(f"check(func() error {{\n{example}return nil\n}}())\n" for example in examples)
     (tmp_path / "program").mkdir()
     (tmp_path / "program" / "main.go").write_text(f"""package main
