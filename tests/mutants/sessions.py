@@ -78,8 +78,8 @@ MUTANTS = [
         wrong="A repeated write whose condition did not hold is answered with success.",
         changes=(
             Change("kv/apply/state_machine.cc",
-                   "    answer->replayed = true;\n",
-                   "    answer->replayed = true;\n    answer->code = ResultCode::kOk;\n"),
+                   "  answer.replayed = true;\n",
+                   "  answer.replayed = true;\n  answer.code = ResultCode::kOk;\n"),
         ),
         expected=("not linearizable", "versions")),
     Mutant(

@@ -1,5 +1,6 @@
 """Programs in other languages: they use generated stubs, and know nothing about shards."""
 
+import concurrent.futures
 import pathlib
 import re
 from collections.abc import Callable
@@ -103,6 +104,33 @@ def test_one_session_serves_all_keys_and_transactions_on_any_node(
         for node in shared_cluster.nodes:
             assert kv(node).Increment(single, timeout=10).value == 1
             assert [one.number for one in kv(node).Batch(both, timeout=10).results] == [2, 1]
+
+
+def test_a_sequence_number_serves_only_the_write_that_has_used_it(
+        shared_cluster: GrpcCluster) -> None:
+    token = open_for_all_shards(shared_cluster.nodes[0])
+    assert shard_of(b"a") != shard_of(b"b")
+
+    def add(keys: list[bytes], sequence: int, delta: int) -> Any:
+        return api.kv.BatchRequest(
+            header={"session_token": token, "sequence": sequence},
+            operations=[{"increment": {"key": key, "delta": delta}} for key in keys])
+
+    def check(sequence: int) -> None:
+        keys = [b"{a}reused", b"{b}reused"] if sequence > 1 else [b"{a}reused"]
+        first, second, third = map(kv, shared_cluster.nodes)
+        answer = first.Batch(add(keys, sequence, sequence), timeout=20)
+        error = refusal_of(second.Batch, add(keys, sequence, -1))
+        assert error.reason == api.error.REASON_INVALID_REQUEST
+        assert error.outcome == api.error.OUTCOME_NOT_APPLIED and "different write" in error.message
+        retry = third.Batch(add(keys, sequence, sequence), timeout=20)
+        assert retry.replayed and retry.results == answer.results
+
+    # Concurrent transactions on the same keys share their commits.
+    with concurrent.futures.ThreadPoolExecutor(16) as pool:
+        list(pool.map(check, range(1, 65)))
+    total = kv(shared_cluster.nodes[0]).Get(api.kv.GetRequest(key=b"{a}reused"), timeout=10)
+    assert int(total.row.value) == sum(range(1, 65))
 
 
 def test_a_damaged_or_foreign_token_for_all_shards_is_refused(
