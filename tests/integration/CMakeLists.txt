@@ -16,6 +16,7 @@ set_tests_properties(integration/dependency PROPERTIES RUN_SERIAL ON TIMEOUT 900
 # The C++ client against the same nodes. The shared main would remove its endpoints.
 add_executable(client_integration_test
   clients/client_test.cc
+  clients/fork_test.cc
   ../client/contract/kv_client_contract.cc
   ../client/contract/kv_client_contract_conditions.cc
   ../client/contract/kv_client_contract_transactions.cc

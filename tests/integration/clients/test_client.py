@@ -39,6 +39,14 @@ def test_the_client_keeps_its_contract_on_a_real_cluster(client_test, shared_clu
     run(client_test, shared_cluster, "RealCluster/*:RealClusterContract.*")
 
 
+def test_the_child_of_a_fork_leaves_its_parent_alone(
+        client_test: pathlib.Path, shared_cluster: GrpcCluster,
+        monkeypatch: pytest.MonkeyPatch) -> None:
+    # A child cannot free the memory of its parent's threads.
+    monkeypatch.setenv("LSAN_OPTIONS", "detect_leaks=0")
+    run(client_test, shared_cluster, "ClientAfterFork.*")
+
+
 def test_the_quickstart_of_the_manual_works(program, shared_node):
     said = subprocess.check_output([program.with_name("quickstart"), shared_node.client],
                                    text=True, timeout=60)
