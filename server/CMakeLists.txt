@@ -379,6 +379,7 @@ flotilla_library(server
     network/sockets/certificate_watch.cc
     network/sockets/client_socket.cc
     network/sockets/credentials.cc
+    network/sockets/dead_hosts.cc
     network/sockets/grpc_calls.cc
     network/sockets/grpc_endpoint.cc
     network/sockets/grpc_handshakes.cc
@@ -447,11 +448,13 @@ flotilla_library(server
     network/rpc/input_watch.h
     network/rpc/outstanding.h
     network/rpc/stream_window.h
+    network/rpc/socket_reset.h
     network/sockets/bound_sockets.h
     network/sockets/certificate.h
     network/sockets/certificate_watch.h
     network/sockets/client_socket.h
     network/sockets/credentials.h
+    network/sockets/dead_hosts.h
     network/sockets/descriptor.h
     network/sockets/grpc_calls.h
     network/sockets/grpc_endpoint.h

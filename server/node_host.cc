@@ -255,10 +255,14 @@ class Host : public NodeHost {
 
   void ServeHttp(std::unique_ptr<Listener> listener) {
     survey_ = Survey::Create(*reporter_, transport_->environment());
-    http_ = HttpEndpoint::Create(std::move(listener),
-                                 {clock_, credentials_, core_->input_budget(), RefusalReply},
-                                 {descriptors_.peers, descriptors_.http});
     const HttpBackends backends = core_->http_backends();
+    const auto is_short_of_memory = [&answers = backends.gateway.budget()] {
+      return answers.free() < answers.used();
+    };
+    http_ = HttpEndpoint::Create(
+        std::move(listener),
+        {clock_, credentials_, core_->input_budget(), is_short_of_memory, RefusalReply},
+        {descriptors_.peers, descriptors_.http});
     const HttpRouteOptions routes{
         .serves_keys = options_.http_keys,
         .hosts = absl::StrCat(options_.http_hosts, ",", options_.listen_http.host, ",",

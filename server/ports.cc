@@ -20,14 +20,15 @@ Failure CannotListen(const char* port, const absl::Status& why) {
 }
 
 Listener::Options ListenerOptions(const char* port, int descriptor_limit,
-                                  MetricsRegistry& metrics) {
+                                  const ServerOptions& options, MetricsRegistry& metrics) {
   const MetricLabels labels = {{"port", port}};
-  return {.descriptor_limit = descriptor_limit,
-          .accepted = &metrics.AddCounter("flotilla_connections_accepted_total",
-                                          "Connections let in.", labels),
-          .turned_away =
-              &metrics.AddCounter("flotilla_connections_refused_total",
-                                  "Connections closed at once: there are too many.", labels)};
+  return {
+      .descriptor_limit = descriptor_limit,
+      .accepted =
+          &metrics.AddCounter("flotilla_connections_accepted_total", "Connections let in.", labels),
+      .turned_away = &metrics.AddCounter("flotilla_connections_refused_total",
+                                         "Connections closed at once: there are too many.", labels),
+      .dead_host_timeout = options.dead_host_timeout};
 }
 
 // Clients remember the port, so it must be the same after a restart. The range lies above Linux's
@@ -81,13 +82,14 @@ std::optional<Failure> BindRedis(const Listener::Options& listener_options, Serv
 
 std::optional<Failure> BindPorts(const DescriptorBudget& budget, ServerOptions* options,
                                  MetricsRegistry& metrics, Logger& logger, Ports* ports) {
-  auto clients =
-      Listener::Listen(options->listen_client, ListenerOptions("client", budget.clients, metrics));
+  auto clients = Listener::Listen(options->listen_client,
+                                  ListenerOptions("client", budget.clients, *options, metrics));
   if (!clients.ok()) return CannotListen("client", clients.status());
-  auto peers =
-      Listener::Listen(options->listen_peer, ListenerOptions("peer", budget.peers, metrics));
+  auto peers = Listener::Listen(options->listen_peer,
+                                ListenerOptions("peer", budget.peers, *options, metrics));
   if (!peers.ok()) return CannotListen("peer", peers.status());
-  auto http = Listener::Listen(options->listen_http, ListenerOptions("http", budget.http, metrics));
+  auto http = Listener::Listen(options->listen_http,
+                               ListenerOptions("http", budget.http, *options, metrics));
   if (!http.ok()) return CannotListen("http", http.status());
 
   for (const auto* port : {&*clients, &*peers, &*http}) {
@@ -101,7 +103,7 @@ std::optional<Failure> BindPorts(const DescriptorBudget& budget, ServerOptions* 
   options->listen_peer = (*peers)->address();
   options->listen_http = (*http)->address();
   *ports = {*std::move(clients), *std::move(peers), *std::move(http)};
-  Listener::Options of_redis = ListenerOptions("redis", budget.redis, metrics);
+  Listener::Options of_redis = ListenerOptions("redis", budget.redis, *options, metrics);
   of_redis.refusal = RedisEndpoint::kTooManyClients;
   ports->redis_refusals = of_redis.turned_away;
   return BindRedis(of_redis, options, logger, ports);

@@ -179,6 +179,12 @@ absl::Status ValidateLimits(const ServerOptions& options) {
     return absl::InvalidArgumentError(
         "request.max-pending is 0, which refuses all requests; it must be at least 1");
   }
+  if (options.dead_host_timeout < std::chrono::seconds(2) ||
+      options.dead_host_timeout > std::chrono::hours(1)) {
+    return absl::InvalidArgumentError(absl::StrCat("dead-host-timeout is ",
+                                                   FormatValue(options.dead_host_timeout),
+                                                   "; it must be from 2s to 1h"));
+  }
   if (options.node.max_pending_bytes == 0 || options.core.requests.max_timeout <= Duration(0)) {
     return absl::InvalidArgumentError(
         "request.max-pending-size and request.max-timeout must be positive; 0 fails all requests");

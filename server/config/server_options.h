@@ -58,6 +58,7 @@ struct ServerOptions {
   bool insecure = false;
   bool reflection = true;
   uint64_t max_connections = 4096;
+  Duration dead_host_timeout = std::chrono::minutes(1);
 
   std::string tls_dir;
   std::string tls_ca;

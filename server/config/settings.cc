@@ -197,6 +197,10 @@ constexpr Setting kSettings[] = {
         "max-connections",
         "The number of connections, including those of peers, for which the "
         "node has room. It admits up to 128 more, and then refuses new clients."),
+    Of<&O::dead_host_timeout>(
+        "dead-host-timeout",
+        "Close a connection once the other host has answered nothing for this long, from 2s to "
+        "1h. A client that is only slow to read stays connected."),
 
     Of<&O::tls_dir>("tls.dir",
                     "Enable TLS with ca.crt, node-N.crt and node-N.key from this directory, as "

@@ -107,7 +107,7 @@ void RedisEndpoint::Welcome(Descriptor socket, bool on_cluster_port) {
   const uint64_t id = ++last_id_;
   if (!Control(epoll_, EPOLL_CTL_ADD, socket, EPOLLIN | EPOLLOUT | EPOLLRDHUP | EPOLLET, id))
     return;
-  DetectDeadHost(socket.get());
+  listener_->WatchHost(socket.get());
   Connection connection{.socket = ClientSocket(std::move(socket), credentials_, kTlsHints),
                         .since_tick = ticks_};
   if (has_room) {
@@ -151,7 +151,10 @@ void RedisEndpoint::OnReady() {
   const int count = ::epoll_wait(epoll_.get(), events.data(), events.size(), 0);
   for (int i = 0; i < count; ++i) {
     const uint64_t id = events[i].data.u64;
-    Connection& connection = connections_.at(id);
+    // epoll goes on reporting a closed socket while ResetSocket holds a copy of its descriptor.
+    const auto found = connections_.find(id);
+    if (found == connections_.end()) continue;
+    Connection& connection = found->second;
     connection.may_read = !connection.has_read_all;
     connection.peer_has_closed |= (events[i].events & (EPOLLRDHUP | EPOLLHUP | EPOLLERR)) != 0;
     Serve(id);

@@ -15,6 +15,7 @@ flotilla_test(server
     core/key_counter_test.cc
     core/key_sampler_test.cc
     network/lasting_names_test.cc
+    network/dead_hosts_test.cc
     network/listener_test.cc
     process/log_limit_test.cc
     process/log_writer_test.cc

@@ -186,7 +186,6 @@ void HttpConnection::BeginStream(HttpReply reply) {
   reserved_.Shrink(reserved_.bytes());
   std::string head = FormatHttpStreamHead(reply, sends_chunks_);
   if (request.head_only) return StartSending(std::move(head), Stage::kClosing);
-  DetectDeadHost(socket_.fd());
   SendPart(std::move(head), std::move(reply));
 }
 
@@ -237,6 +236,8 @@ void HttpConnection::DiscardInput() {
 
 void HttpConnection::CheckDeadline(MonoTime now) {
   if (now < deadline_ || stage_ == Stage::kStreaming) return;
+  // The listener finds dead hosts, so this reader is merely slow.
+  if (stage_ == Stage::kSending && !environment_.is_short_of_memory()) return;
   if (stage_ == Stage::kHead) return Refuse({408, "the head of the request took more than 5 s"});
   if (stage_ == Stage::kBody) return Refuse({408, "the body of the request took more than 30 s"});
   if (stage_ == Stage::kWaiting)

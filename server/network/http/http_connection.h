@@ -27,6 +27,8 @@ class HttpConnection {
     const Clock& clock;
     const CredentialsFactory& credentials;
     InputBudget& budget;
+    // Whether unread answers take up so much memory that slow readers must give way.
+    std::function<bool()> is_short_of_memory;
     HttpRefuser refuse;
   };
 

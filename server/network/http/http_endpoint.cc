@@ -72,6 +72,7 @@ class Endpoint : public HttpEndpoint {
       Descriptor own(::fcntl(connection.get(), F_DUPFD_CLOEXEC, descriptors_.from));
       if (own.get() >= 0 && own.get() < descriptors_.to) connection = std::move(own);
     }
+    listener_->WatchHost(connection.get());
     MutexLock lock(mu_);
     while (arrived_.size() >= kMaxArrived) arrivals_taken_.Wait(mu_);
     arrived_.push_back(std::move(connection));

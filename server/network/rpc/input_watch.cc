@@ -1,7 +1,6 @@
 #include "server/network/rpc/input_watch.h"
 
 #include <arpa/inet.h>
-#include <fcntl.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <sys/epoll.h>
@@ -17,6 +16,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/check.h"
 #include "server/core/rpc/rpc_service.h"
+#include "server/network/rpc/socket_reset.h"
 
 namespace flotilla::server {
 namespace {
@@ -33,13 +33,6 @@ constexpr Duration kGuardInterval = std::chrono::milliseconds(200);
 // What may arrive meanwhile. Flow control keeps a user's messages below it.
 constexpr uint64_t kAnonymousBurst = 2 << 20;
 constexpr uint64_t kLoggedInBurst = 64 << 20;
-
-// Returns 0 if the descriptor is no socket.
-uint64_t CookieOf(int fd) {
-  uint64_t cookie = 0;
-  socklen_t size = sizeof(cookie);
-  return ::getsockopt(fd, SOL_SOCKET, SO_COOKIE, &cookie, &size) == 0 ? cookie : 0;
-}
 
 std::optional<SocketTraffic> TrafficOf(int fd) {
   // The C library's tcp_info ends before the kernel's tcpi_bytes_acked and tcpi_bytes_received.
@@ -82,18 +75,6 @@ std::string RemoteAddressOf(std::string_view peer) {
   if (!peer.starts_with(kBracket)) return std::string(peer);
   peer.remove_prefix(kBracket.size());
   return std::string(peer.substr(0, peer.find('%'))).append(peer.substr(peer.rfind(':')));
-}
-
-// Resets the connection and drops its unread bytes. gRPC sees an error, and closes the socket.
-void ResetSocket(int socket, uint64_t cookie) {
-  // The copy cannot turn into another socket between the check and the reset.
-  const int copy = ::fcntl(socket, F_DUPFD_CLOEXEC, 0);
-  const int fd = copy >= 0 ? copy : socket;
-  const sockaddr nowhere{.sa_family = AF_UNSPEC, .sa_data = {}};
-  if (CookieOf(fd) == cookie && ::connect(fd, &nowhere, sizeof(nowhere)) != 0) {
-    ::shutdown(fd, SHUT_RDWR);
-  }
-  if (copy >= 0) ::close(copy);
 }
 
 size_t CountedBytesOf(const WatchedConnection& connection) {

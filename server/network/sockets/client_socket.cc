@@ -1,8 +1,6 @@
 #include "server/network/sockets/client_socket.h"
 
 #include <netdb.h>
-#include <netinet/in.h>
-#include <netinet/tcp.h>
 #include <sys/socket.h>
 
 #include <array>
@@ -13,6 +11,7 @@
 #include "absl/strings/strip.h"
 #include "openssl/err.h"
 #include "openssl/ssl.h"
+#include "server/network/sockets/dead_hosts.h"
 
 namespace flotilla::server {
 
@@ -44,18 +43,6 @@ FirstByte PeekFirstByte(int socket) {
   const ClientSocket::Transfer peeked = TransferOf(::recv(socket, &first, 1, MSG_PEEK));
   if (peeked.bytes == 0) return peeked.has_ended ? FirstByte::kNever : FirstByte::kAwaited;
   return first == SSL3_RT_HANDSHAKE ? FirstByte::kTls : FirstByte::kPlainText;
-}
-
-void DetectDeadHost(int socket) {
-  const auto set = [socket](int level, int option, int value) {
-    ::setsockopt(socket, level, option, &value, sizeof(value));
-  };
-  set(SOL_SOCKET, SO_KEEPALIVE, 1);
-  set(IPPROTO_TCP, TCP_KEEPIDLE, 30);
-  set(IPPROTO_TCP, TCP_KEEPINTVL, 10);
-  set(IPPROTO_TCP, TCP_KEEPCNT, 3);
-  // The kernel sends no probes while data is under way.
-  set(IPPROTO_TCP, TCP_USER_TIMEOUT, 60'000);
 }
 
 ClientSocket::ClientSocket(Descriptor socket, const CredentialsFactory& credentials, Hints hints)
@@ -131,6 +118,7 @@ void ClientSocket::Shutdown() {
     ERR_clear_error();
   }
   ::shutdown(fd(), SHUT_WR);
+  RestoreProbeInterval(fd());
 }
 
 bool ClientSocket::HasEnded(int result) {

@@ -19,10 +19,6 @@ FirstByte PeekFirstByte(int socket);
 // "host:port" of the other end.
 std::string PeerAddressOf(int socket);
 
-// Has the kernel end the connection once the other host has taken nothing for a minute, neither
-// data nor a keep-alive probe. An idle connection to a living host stays.
-void DetectDeadHost(int socket);
-
 // Never blocks. The handshake is a part of Read.
 class ClientSocket {
  public:

@@ -5,7 +5,10 @@
 #include <algorithm>
 #include <array>
 #include <chrono>
+#include <climits>
 #include <cstdint>
+#include <future>
+#include <thread>
 #include <utility>
 
 #include "grpc/grpc.h"
@@ -25,22 +28,27 @@ using Acceptor = grpc::experimental::ExternalConnectionAcceptor;
 
 // Further calls wait in the client. One stream serves thousands of callers.
 constexpr int kCallsPerConnection = 2000;
+// How long clients get to read that a stopping node has cancelled their calls.
+constexpr Duration kTimeToCancel = std::chrono::seconds(1);
 
 int Millis(Duration duration) {
   return static_cast<int>(std::chrono::duration_cast<std::chrono::milliseconds>(duration).count());
 }
 
-// Keep-alive finds dead connections. They block nothing, so the timeouts are long: on a slow
-// network a ping's reply may queue behind megabytes. Clients may ping at most every five seconds.
+// A peer that answers no ping has failed. Its connection blocks nothing, so the timeout is long: on
+// a slow network a ping's reply may queue behind megabytes. A client may be suspended for any time,
+// so its pings only keep proxies from closing an idle connection, and the listener finds dead
+// hosts. Clients may ping at most every five seconds.
 void SetKeepalive(grpc::ServerBuilder& builder, Audience audience) {
   using std::chrono::milliseconds;
   using std::chrono::seconds;
   const bool peers = audience == Audience::kPeers;
   const Duration time = peers ? Duration(seconds(10)) : Duration(seconds(30));
-  const Duration timeout = Duration(seconds(20));
+  constexpr int kNoTimeout = INT_MAX;
   const Duration least = peers ? Duration(milliseconds(100)) : Duration(seconds(5));
   builder.AddChannelArgument(GRPC_ARG_KEEPALIVE_TIME_MS, Millis(time));
-  builder.AddChannelArgument(GRPC_ARG_KEEPALIVE_TIMEOUT_MS, Millis(timeout));
+  builder.AddChannelArgument(GRPC_ARG_KEEPALIVE_TIMEOUT_MS,
+                             peers ? Millis(seconds(20)) : kNoTimeout);
   builder.AddChannelArgument(GRPC_ARG_KEEPALIVE_PERMIT_WITHOUT_CALLS, 1);
   builder.AddChannelArgument(GRPC_ARG_HTTP2_MAX_PINGS_WITHOUT_DATA, 0);
   builder.AddChannelArgument(GRPC_ARG_HTTP2_MIN_RECV_PING_INTERVAL_WITHOUT_DATA_MS, Millis(least));
@@ -136,8 +144,17 @@ class GrpcEndpointImpl : public GrpcEndpoint {
 
   void Shutdown(Duration limit) override {
     listener_->Close();
+    // At the limit gRPC cancels all calls, but it cannot cancel a write that a full socket blocks.
+    std::promise<void> done;
+    std::thread resetter([this, limit, is_done = done.get_future()] {
+      if (is_done.wait_for(limit + kTimeToCancel) == std::future_status::timeout) {
+        listener_->ResetWatched();
+      }
+    });
     server_->Shutdown(std::chrono::system_clock::now() + limit);
     calls_.WaitForAllCalls();
+    done.set_value();
+    resetter.join();
   }
 
  private:
@@ -160,6 +177,7 @@ class GrpcEndpointImpl : public GrpcEndpoint {
   }
 
   void Welcome(Acceptor& acceptor, int fd) {
+    listener_->WatchHost(fd);
     watch_->Add(fd);
     Acceptor::NewConnectionParameters connection;
     connection.fd = fd;

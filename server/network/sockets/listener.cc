@@ -8,7 +8,9 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
+#include <climits>
 #include <cstring>
 #include <utility>
 
@@ -73,10 +75,17 @@ void Listener::Run() {
   }
   events.push_back({wake_.get(), POLLIN, 0});
   const size_t own = events.size();
+  MonoTime next_sweep;
   while (!closing_.load()) {
+    if (clock_.Now() >= next_sweep) {
+      dead_hosts_.Sweep();
+      next_sweep = clock_.Now() + dead_hosts_.sweep_interval();
+    }
+    auto wait = std::chrono::ceil<std::chrono::milliseconds>(next_sweep - clock_.Now()).count();
+    wait = std::clamp<int64_t>(wait, 0, silent_.empty() ? INT_MAX : 1000);
     events.resize(own);
     for (const Silent& one : silent_) events.push_back({one.socket.get(), POLLIN, 0});
-    if (::poll(events.data(), events.size(), silent_.empty() ? -1 : 1000) < 0) continue;
+    if (::poll(events.data(), events.size(), static_cast<int>(wait)) < 0) continue;
     for (size_t i = 0; i < silent_.size(); ++i) {
       if (events[own + i].revents != 0) welcome_(silent_[i].socket.Release());
     }

@@ -6,6 +6,7 @@
 #define FLOTILLA_SERVER_NETWORK_SOCKETS_LISTENER_H_
 
 #include <atomic>
+#include <chrono>
 #include <functional>
 #include <memory>
 #include <string_view>
@@ -17,6 +18,7 @@
 #include "base/posix/posix_clock.h"
 #include "server/core/codec/value_text.h"
 #include "server/network/sockets/bound_sockets.h"
+#include "server/network/sockets/dead_hosts.h"
 #include "server/network/sockets/descriptor.h"
 
 namespace flotilla::server {
@@ -31,6 +33,7 @@ class Listener {
     Counter* turned_away = nullptr;
     // Is sent, in plain text, to a connection beyond the limit. It outlives the listener.
     std::string_view refusal;
+    Duration dead_host_timeout = std::chrono::minutes(1);  // for WatchHost
   };
   // Takes ownership of a connected socket, non-blocking and without Nagle's delay.
   using Welcome = std::function<void(int fd)>;
@@ -51,6 +54,11 @@ class Listener {
   void OpenToSpeakers(Welcome welcome);
   // Counts a connection that was welcomed, and then turned away all the same. Thread-safe.
   void CountRefusal() const;
+  // Until Close, resets the connection if its other host stops answering. Call it once a welcomed
+  // socket has its final descriptor. Thread-safe.
+  void WatchHost(int socket) { dead_hosts_.Add(socket); }
+  // Resets all those connections, also after Close. Thread-safe.
+  void ResetWatched() { dead_hosts_.ResetAll(); }
   // Stops listening and joins the thread. Idempotent.
   void Close();
 
@@ -74,6 +82,7 @@ class Listener {
   Welcome welcome_;
   bool awaits_speech_ = false;
   std::vector<Silent> silent_;
+  DeadHostWatch dead_hosts_{options_.dead_host_timeout};
   PosixClock clock_;
   std::atomic<bool> closing_ = false;
   std::thread thread_;

@@ -127,9 +127,12 @@ class HttpEndpointTest : public testing::Test {
   EndpointClock clock_;
   const CredentialsFactory plain_text_{};
   InputBudget budget_{1 << 20};
+  std::atomic<bool> is_short_of_memory_ = false;
   std::promise<HttpResponder> waiting_;
   const std::unique_ptr<HttpEndpoint> endpoint_ = HttpEndpoint::Create(
-      *Listener::Listen({"127.0.0.1", 0}, {}), {clock_, plain_text_, budget_, RefusalReply}, {});
+      *Listener::Listen({"127.0.0.1", 0}, {}),
+      {clock_, plain_text_, budget_, [this] { return is_short_of_memory_.load(); }, RefusalReply},
+      {});
 };
 
 TEST_F(HttpEndpointTest, ServesPages) {
@@ -284,7 +287,7 @@ TEST_F(HttpEndpointTest, AStreamWaitsForItsNextPartWithoutADeadline) {
   EXPECT_EQ(reader.Read(), "d\r\nthe last part\r\n0\r\n\r\n");
 }
 
-TEST_F(HttpEndpointTest, AReaderThatTakesNothingIsAskedNoMoreAndDropped) {
+TEST_F(HttpEndpointTest, AReaderThatTakesNothingIsDroppedOnceOthersNeedTheMemory) {
   const RawConnection reader(port());
   reader.Write("GET /wait HTTP/1.0\r\n\r\n");
   std::promise<void> made;
@@ -296,8 +299,12 @@ TEST_F(HttpEndpointTest, AReaderThatTakesNothingIsAskedNoMoreAndDropped) {
   });
   made.get_future().wait();
   Probe();
-  clock_.Advance(seconds(30));
-  dropped.get_future().wait();
+  clock_.Advance(seconds(3600));
+  Probe();
+  const std::future<void> is_dropped = dropped.get_future();
+  EXPECT_EQ(is_dropped.wait_for(seconds(0)), std::future_status::timeout);
+  is_short_of_memory_ = true;
+  is_dropped.wait();
   Probe();
 }
 
