@@ -10,6 +10,7 @@
 #include "base/posix/posix_clock.h"
 #include "base/posix/posix_name_resolver.h"
 #include "client/calls/server_error.h"
+#include "client/shell/handles/forks.h"
 #include "flotilla/v1/error.pb.h"
 #include "google/rpc/status.pb.h"
 #include <grpcpp/create_channel.h>
@@ -63,6 +64,7 @@ std::shared_ptr<grpc::Channel> Dial(const DialTarget& target, const Login& login
   arguments.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);
   arguments.SetMaxReceiveMessageSize(kMaxMessageBytes);
   arguments.SetMaxSendMessageSize(kMaxMessageBytes);
+  DelayForksWhileConnected(arguments);
   return grpc::CreateCustomChannel(target.uri, login.ForChannel(), arguments);
 }
 

@@ -2,6 +2,7 @@
 
 #include <pthread.h>
 
+#include <algorithm>
 #include <chrono>
 #include <cstddef>
 #include <optional>
@@ -11,6 +12,7 @@
 #include "base/mutex.h"
 #include "flotilla/future.h"
 #include <grpc/grpc.h>
+#include <grpcpp/support/channel_arguments.h>
 
 namespace flotilla::client {
 
@@ -18,10 +20,15 @@ std::atomic<uint32_t> fork_depth{0};
 
 namespace {
 
-// gRPC shuts down when its last connection is gone, which happens on its own threads and may be
-// after the last client has closed. A fork waits for that until this long after the closing. The
-// limit is needed because the program may use gRPC too.
-constexpr std::chrono::seconds kGrpcShutdownTime{1};
+using ForkClock = std::chrono::steady_clock;
+
+// gRPC shuts down on its own threads once its last connection is gone. It keeps a failed connection
+// until its backoff has passed, and one that a frozen node has accepted for 20 seconds.
+constexpr std::chrono::seconds kLongestLingering{25};
+// If gRPC runs for longer than this without our connections, the program uses it too.
+constexpr std::chrono::milliseconds kGrpcShutdownTime{500};
+
+std::atomic<int> connection_marks{0};
 
 // The lock is held across a fork, so that no client opens in between.
 class OpenClients {
@@ -33,7 +40,7 @@ class OpenClients {
   void Remove() {
     MutexLock lock(mu_);
     --count_;
-    closed_at_ = std::chrono::steady_clock::now();
+    closed_at_ = ForkClock::now();
   }
 
   void BeforeFork() ABSL_NO_THREAD_SAFETY_ANALYSIS {
@@ -48,9 +55,13 @@ class OpenClients {
 
  private:
   bool AwaitGrpcShutdown() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
+    if (!closed_at_.has_value()) return true;
+    ForkClock::time_point needed_at = *closed_at_;
     // The question blocks while a shutdown is under way.
-    while (closed_at_.has_value() && grpc_is_initialized() != 0) {
-      if (std::chrono::steady_clock::now() >= *closed_at_ + kGrpcShutdownTime) return false;
+    while (grpc_is_initialized() != 0) {
+      const ForkClock::time_point now = ForkClock::now();
+      if (connection_marks > 0) needed_at = std::min(now, *closed_at_ + kLongestLingering);
+      if (now >= needed_at + kGrpcShutdownTime) return false;
       std::this_thread::sleep_for(std::chrono::milliseconds(1));
     }
     return true;
@@ -58,7 +69,7 @@ class OpenClients {
 
   Mutex mu_;
   size_t count_ ABSL_GUARDED_BY(mu_) = 0;
-  std::optional<std::chrono::steady_clock::time_point> closed_at_ ABSL_GUARDED_BY(mu_);
+  std::optional<ForkClock::time_point> closed_at_ ABSL_GUARDED_BY(mu_);
   bool is_in_use_ ABSL_GUARDED_BY(mu_) = false;  // during a fork
 };
 
@@ -85,6 +96,18 @@ void ForkMark::AbortIfInherited() const {
   internal::AbortOnMisuse(
       "the child of a fork has returned from a callback, and would go on with its parent's "
       "connections; end it with exec or _exit");
+}
+
+void DelayForksWhileConnected(grpc::ChannelArguments& arguments) {
+  // gRPC keeps a copy of the arguments for as long as it has the connection.
+  static constexpr grpc_arg_pointer_vtable kCounted = {.copy =
+                                                           [](void* mark) {
+                                                             ++connection_marks;
+                                                             return mark;
+                                                           },
+                                                       .destroy = [](void*) { --connection_marks; },
+                                                       .cmp = [](void*, void*) { return 0; }};
+  arguments.SetPointerWithVtable("flotilla.connection_mark", &connection_marks, &kCounted);
 }
 
 OpenClient::OpenClient() {

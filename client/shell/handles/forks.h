@@ -13,6 +13,10 @@
 
 #include "flotilla/status.h"
 
+namespace grpc {
+class ChannelArguments;
+}  // namespace grpc
+
 namespace flotilla::client {
 
 // The number of forks that lie between this process and an ancestor that had a client open.
@@ -44,6 +48,9 @@ std::shared_ptr<T> MakeSharedInThisProcess(Args&&... args) {
     if (!mark.is_inherited()) delete object;
   });
 }
+
+// Makes a fork after the last client has closed wait until gRPC has let go of this connection.
+void DelayForksWhileConnected(grpc::ChannelArguments& arguments);
 
 // While one of these exists, a client counts as open. Precondition: !IsForkedChild().
 class OpenClient {

@@ -1,4 +1,6 @@
 // The client in a process that forks. Run by test_client.py, which sets FLOTILLA_ENDPOINTS.
+#include <netinet/in.h>
+#include <sys/socket.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -206,6 +208,18 @@ TEST(ClientAfterFork, TheChildConnectsIfTheLastClientHasJustClosed) {
     };
     EXPECT_EQ(InChild(work), 0);
   }
+}
+
+TEST(ClientAfterFork, TheChildConnectsIfTheLastClientHasMetANodeThatIsDown) {
+  const int refuser = socket(AF_INET, SOCK_STREAM, 0);
+  sockaddr_in address{.sin_family = AF_INET, .sin_addr = {htonl(INADDR_LOOPBACK)}};
+  socklen_t size = sizeof(address);
+  ASSERT_EQ(bind(refuser, reinterpret_cast<sockaddr*>(&address), size), 0);
+  ASSERT_EQ(getsockname(refuser, reinterpret_cast<sockaddr*>(&address), &size), 0);
+  const std::string endpoint = "127.0.0.1:" + std::to_string(ntohs(address.sin_port));
+  EXPECT_FALSE((*Admin::Connect(endpoint))->DescribeCluster().nodes.at(0).status.ok());
+  close(refuser);
+  EXPECT_EQ(InChild([] { EXPECT_TRUE(NewClient()->Put("fork/k", "v").ok()); }), 0);
 }
 
 TEST(ClientAfterFork, AChildThatReturnsToTheLibrarysThreadAborts) {
