@@ -32,9 +32,9 @@ uint64_t LeaveAFollowerBehind(NodeRig& rig) {
   EXPECT_TRUE(rig.AwaitLeader());
   const uint64_t follower = rig.LeaderOf() == 1 ? 2 : 1;
   rig.PowerOff(follower);
-  // It may have led another shard.
+  // It may have led another shard, which the leader may not have created yet.
   EXPECT_TRUE(rig.RunUntil([&] {
-    if (rig.LeaderOf() == 0) return false;
+    if (rig.LeaderOf() == 0 || !rig.node(rig.LeaderOf())->Ready()) return false;
     const std::vector<ReplicaStatus> replicas = rig.node(rig.LeaderOf())->Status().replicas;
     return std::all_of(replicas.begin(), replicas.end(), [&](const ReplicaStatus& replica) {
       const NodeId leader = replica.raft.leader.node;

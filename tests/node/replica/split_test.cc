@@ -280,6 +280,8 @@ TEST(NodeSplit, ADraftGoesWithItsReplica) {
   rig.StartAll();
   ASSERT_TRUE(rig.RunUntil([&] { return IsEverywhere(rig, kParent); }));
   const uint64_t leader = rig.LeaderOf();
+  // A leader changes no members before it has committed an entry.
+  ASSERT_TRUE(rig.Put(leader, "k", "v").error.ok());
   const uint64_t removed = leader % 3 + 1;
   rig.sequences(removed % 3 + 1).Hold(SequenceSource::Use::kBulk);
   rig.node(leader)->SplitShard(kParent, {.child = kChild, .at = kMiddle, .shard_version = 1},
