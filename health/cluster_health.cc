@@ -351,13 +351,18 @@ class HealthCheck {
       Add("node_not_listed", node.node_id,
           name + " has not registered with the metadata shard yet, or was refused");
     }
-    const bool has_known_cause = health::RefusesKeys(status) || status.disk_hung;
+    const bool has_known_cause =
+        health::RefusesKeys(status) || status.disk_hung || status.went_back_in_time;
     // Readiness is irrelevant for a serving node that holds no replica.
     if (!status.ready && (held > 0 || status.phase != "serving") && !has_known_cause) {
       Add("node_not_ready", node.node_id, health::DescribeNotReady(name, status));
     }
     if (status.ready && status.directory.unknown_slots > 0) {
       Add("node_not_ready", node.node_id, health::DescribeUnknownSlots(name, status));
+    }
+    if (status.went_back_in_time) {
+      Tolerate(0);
+      Add("node_went_back_in_time", node.node_id, health::DescribeRollback(name));
     }
     ExamineDisk(status);
     ExamineCertificate(status);

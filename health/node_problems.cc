@@ -10,6 +10,7 @@ namespace {
 std::string WhyNotReady(const NodeStatus& node) {
   if (node.phase != "serving") return node.phase + (node.detail.empty() ? "" : ", " + node.detail);
   if (node.disk_hung) return "its disk is hung";
+  if (node.went_back_in_time) return "its data directory has gone back in time";
   std::vector<ReplicaStatus> replicas = node.replicas;
   if (node.directory.replica.has_value()) replicas.push_back(*node.directory.replica);
   const auto has_failed = [](const ReplicaStatus& replica) { return !replica.failure.empty(); };
@@ -46,6 +47,15 @@ std::string WhyKeysAreRefused(const NodeStatus& node) {
 
 std::string DescribeNotReady(const std::string& name, const NodeStatus& node) {
   return name + " is not ready: " + WhyNotReady(node);
+}
+
+std::string DescribeRollback(const std::string& name) {
+  return name +
+         " has gone back in time: its data directory lacks writes that its peers have seen, so its "
+         "replicas vote only after they have caught up with a leader; start all other nodes, and "
+         "if "
+         "shards still have no leader, restart it with the file ACCEPT_ROLLBACK in its data "
+         "directory (read \"A node went back in time\" in docs/disk-failures.md first)";
 }
 
 std::string DescribeUnknownSlots(const std::string& name, const NodeStatus& node) {

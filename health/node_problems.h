@@ -18,6 +18,7 @@ bool HasYetToReadUsers(const NodeStatus& node);
 
 // Precondition: the node is not ready.
 std::string DescribeNotReady(const std::string& name, const NodeStatus& node);
+std::string DescribeRollback(const std::string& name);
 std::string DescribeUnknownSlots(const std::string& name, const NodeStatus& node);
 
 }  // namespace flotilla::health

@@ -4,6 +4,7 @@ flotilla_library(node
     cluster_metadata_operations.cc
     cluster_metadata_settings.cc
     cluster_join.cc
+    cluster_join_strangers.cc
     cluster_upgrade.cc
     disk_monitor.cc
     merged_page.cc
@@ -14,6 +15,7 @@ flotilla_library(node
     replica_table.cc
     replica_table_members.cc
     request_router.cc
+    rollback_watch.cc
     shard_locator.cc
     api/errors.cc
     api/node_metrics.cc
@@ -83,6 +85,7 @@ flotilla_library(node
     state/disk_probe.cc
     state/reap_pace.cc
     state/outage_watch.cc
+    state/peer_file.cc
     state/pinned_views.cc
     state/recovery_marks.cc
     state/replica_state.cc
@@ -113,6 +116,7 @@ flotilla_library(node
     peer_table.h
     replica_table.h
     request_router.h
+    rollback_watch.h
     shard_locator.h
     api/authorizer.h
     api/backup.h
@@ -208,6 +212,7 @@ flotilla_library(node
     state/leaving_dirs.h
     state/reap_pace.h
     state/outage_watch.h
+    state/peer_file.h
     state/pinned_views.h
     state/recovery_marks.h
     state/replica_state.h

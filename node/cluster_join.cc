@@ -5,6 +5,7 @@
 
 #include "base/limit.h"
 #include "base/status_macros.h"
+#include "kv/cluster_version.h"
 #include "node/peer/address_codec.h"
 #include "node/state/recovery_marks.h"
 
@@ -23,8 +24,8 @@ FLOTILLA_LIMIT(size_t, kHearsayMax, 1000, 8);
 // gone every 1.25 s at the latest (kAskAroundAfterwards and jitter), and dial it more often: two
 // seconds.
 constexpr uint64_t kRoundsBeforeBootstrapAlone = 20;
-// Ten seconds: after a restart the members of its own cluster have called it by then.
-constexpr uint64_t kRefusedRoundsMax = 10;
+// A peer on a dead host never answers, and one that is alive needs a few round trips.
+FLOTILLA_LIMIT(Duration, kWaitForWitnesses, 250ms, 50ms);
 // A new node has time to appear in the metadata shard. One that is forgotten too early calls again.
 FLOTILLA_LIMIT(uint64_t, kRoundsBeforeForgetting, 5, 1);
 
@@ -32,21 +33,6 @@ const NodeAddress* Find(const std::vector<NodeAddress>& addresses, NodeId node) 
   const auto it = std::find_if(addresses.begin(), addresses.end(),
                                [&](const NodeAddress& a) { return a.node == node; });
   return it == addresses.end() ? nullptr : &*it;
-}
-
-// Its replicas are of a history that has been given up. With other lost nodes they could form a
-// majority, and serve that history next to the real one.
-absl::Status LeftBehind(const Hello& survivor) {
-  return absl::FailedPreconditionError(
-      "node " + ToString(survivor.self.node) + " at " + survivor.self.peer_address +
-      " says that the cluster was recovered without this node; keep this data directory, which may "
-      "hold writes that the recovery lacks (docs/disaster-recovery.md)");
-}
-
-std::string MayBeLeftBehind(const Hello& recovered) {
-  return "node " + ToString(recovered.self.node) + " at " + recovered.self.peer_address +
-         " runs on a recovered data directory of this cluster; unless that is only a copy, stop "
-         "this node and keep its data directory (docs/disaster-recovery.md)";
 }
 
 absl::Status TooOld(NodeId node, uint32_t supported, uint32_t version) {
@@ -84,11 +70,13 @@ void WarnOfFixedSettings(const BootstrapPlan& own, const BootstrapPlan& fixed, L
 
 }  // namespace
 
-ClusterJoin::ClusterJoin(Hello hello, DataDir& dir, Clock& clock, Executor& executor,
-                         PeerTransport& transport, Logger& logger, Random random,
-                         Listener& listener)
+ClusterJoin::ClusterJoin(Hello hello, DataDir& dir, PeerFile& file, RollbackWatch& rollback,
+                         Clock& clock, Executor& executor, PeerTransport& transport, Logger& logger,
+                         Random random, Listener& listener)
     : hello_(std::move(hello)),
       dir_(dir),
+      file_(file),
+      rollback_(rollback),
       clock_(clock),
       executor_(executor),
       transport_(transport),
@@ -100,9 +88,19 @@ ClusterJoin::~ClusterJoin() { executor_.Cancel(timer_); }
 
 void ClusterJoin::Start() {
   if (joined()) WarnOfFixedSettings(hello_.plan, dir_.identity().plan, logger_);
-  executor_.Post(lifetime_.Guard([this] {
+  if (!file_.was_read()) {
     for (const NodeAddress& initial_node : dir_.identity().initial_members) {
       if (initial_node.node != hello_.self.node) peers_.emplace(initial_node.node, initial_node);
+    }
+  }
+  if (dir_.identity().cluster_version >= kv::kVersionWithRememberedPeers) {
+    for (const auto& [node, address] : peers_) unheard_.insert(address.peer_address);
+  }
+  executor_.Post(lifetime_.Guard([this] {
+    if (awaits_witnesses()) {
+      executor_.PostAt(clock_.Now() + kWaitForWitnesses, lifetime_.Guard([this] {
+        if (!std::exchange(unheard_, {}).empty()) listener_.OnWitnessesHeard();
+      }));
     }
     for (const auto& [node, address] : peers_) listener_.OnPeerAddress(address);
     if (joined()) listener_.OnJoined();
@@ -147,7 +145,22 @@ Hello ClusterJoin::LocalHello() const {
   hello.initial_members = dir_.identity().initial_members;
   if (joined()) hello.plan = dir_.identity().plan;
   for (const auto& [node, peer] : peers_) hello.others.push_back(peer.peer_address);
+  hello.progress = rollback_.Report();
+  hello.witnessed = rollback_.Witnessed();
   return hello;
+}
+
+void ClusterJoin::AddHint(const std::string& address) {
+  if (hearsay_.size() < kHearsayMax) hearsay_.insert(address);
+}
+
+void ClusterJoin::OnProgress(NodeId peer, const ProgressReport& report) {
+  // This node's hello tells the peer what it has lost.
+  if (!rollback_.OnReport(peer, report)) disputed_.insert(peers_.at(peer).peer_address);
+}
+
+void ClusterJoin::NoteHeard(const std::string& address) {
+  if (unheard_.erase(address) > 0 && unheard_.empty()) listener_.OnWitnessesHeard();
 }
 
 void ClusterJoin::AskAround() {
@@ -171,6 +184,7 @@ void ClusterJoin::AskAround() {
         lifetime_.Guard([this, request, address](absl::StatusOr<std::string> reply) {
           awaited_.erase(address);
           OnReply(request, address, std::move(reply));
+          NoteHeard(address);
         }));
   }
   MaybeForm();
@@ -201,6 +215,8 @@ void ClusterJoin::ForgetRemovedPeers(const std::map<NodeId, std::string>& listed
     logger_.Info("peer_removed", {{"peer", node}, {"address", address}});
     if (std::ranges::count(hello_.join, address) > 0) vacated_.insert(address);
     peers_.erase(peer);
+    file_.memory().seen.erase(node);
+    file_.SaveNow();
     listener_.OnPeerRemoved(node);
   }
 }
@@ -259,108 +275,6 @@ void ClusterJoin::OnReply(const HelloRequest& request, const std::string& addres
   MaybeForm();
 }
 
-// One stranger in the join list is a mistake of its own, and so is one at the address of a peer
-// that has left. When all others that are listed refuse a node, and nobody of its cluster takes it,
-// it is on the wrong directory, or in the wrong place.
-void ClusterJoin::JudgeRefusals() {
-  const bool is_connected = std::ranges::any_of(
-      peers_, [&](const auto& peer) { return listener_.IsConnected(peer.first); });
-  was_accepted_ = was_accepted_ || is_connected;
-  const bool refused = joined() && !was_accepted_ && AllOthersListedRefuse();
-  refused_rounds_ = refused ? refused_rounds_ + 1 : 0;
-  refusals_.clear();
-  // A copy that stayed would take the original's place at its next restart, without its votes.
-  // But a process that some peer takes may be the original, refused by one that met the copy first.
-  const bool is_copy = std::exchange(is_duplicate_, false) && !is_connected;
-  duplicate_rounds_ = is_copy ? duplicate_rounds_ + 1 : 0;
-  if (duplicate_rounds_ >= kRefusedRoundsMax) {
-    return Fail(absl::FailedPreconditionError("another process runs as node " +
-                                              ToString(hello_.self.node) + "; " + last_refusal_));
-  }
-  if (refused_rounds_ < kRefusedRoundsMax) return;
-  Fail(
-      absl::FailedPreconditionError("every node in --join refuses this node, whose "
-                                    "data directory belongs to cluster " +
-                                    ToString(dir_.identity().cluster) + "; " + last_refusal_));
-}
-
-// False when none is listed but this node.
-bool ClusterJoin::AllOthersListedRefuse() const {
-  const auto own = std::count(hello_.join.begin(), hello_.join.end(), hello_.self.peer_address);
-  const auto refusing =
-      std::count_if(hello_.join.begin(), hello_.join.end(),
-                    [&](const std::string& listed) { return refusals_.contains(listed); });
-  return refusing > 0 && static_cast<size_t>(own + refusing) == hello_.join.size();
-}
-
-// Whether `address` is where this cluster expects `node`, another one than this.
-bool ClusterJoin::IsCurrentAddress(NodeId node, const std::string& address) const {
-  const auto known = peers_.find(node);
-  const bool is_known_there = known != peers_.end() && known->second.peer_address == address;
-  if (!is_known_there && listener_.IsConnected(node)) return false;
-  // The metadata shard knows better than `peers_`, which begins with the bootstrap addresses.
-  if (const std::map<NodeId, std::string> listed = listener_.ListedAddresses(); !listed.empty()) {
-    const auto entry = listed.find(node);
-    return entry != listed.end() && entry->second == address;
-  }
-  // A lost node that has restarted may never hear from the metadata shard, while its shards serve.
-  // It knows nodes that came or moved after the bootstrap only by its join list.
-  if (is_known_there) return true;
-  return std::ranges::count(hello_.join, address) > 0 &&
-         std::ranges::none_of(
-             peers_, [&](const auto& peer) { return peer.second.peer_address == address; });
-}
-
-// A recovered node in a member's place has replaced this cluster, even if this one still has a
-// majority: a partition looks like a loss from the other side. Anywhere else it may be a copy.
-void ClusterJoin::OnRecoveredPeer(const Hello& peer, const std::string& called) {
-  if (peer.self.node != hello_.self.node && IsCurrentAddress(peer.self.node, called)) {
-    return Fail(LeftBehind(peer));
-  }
-  NoteRefusal(MayBeLeftBehind(peer));
-}
-
-// A known node that names a new address has moved, unless it still runs at the former one.
-absl::Status ClusterJoin::CheckIsOnlyProcess(const Hello& peer, const std::string& called) {
-  const auto known = peers_.find(peer.self.node);
-  // CheckPeer judges a node with another disk.
-  if (known == peers_.end() || known->second.incarnation != peer.self.incarnation) {
-    return absl::OkStatus();
-  }
-  const std::string& address = known->second.peer_address;
-  if (address == peer.self.peer_address || address == called ||
-      !listener_.IsConnected(peer.self.node)) {
-    return absl::OkStatus();
-  }
-  disputed_.insert(address);
-  const std::string name = "node " + ToString(peer.self.node);
-  // The connection may be dead, or lead to the very process under another of its addresses.
-  if (!answers_.contains(address)) {
-    return absl::UnavailableError(name + " is still connected at " + address);
-  }
-  return absl::AlreadyExistsError(name + " already runs at " + address + ", so the one at " +
-                                  peer.self.peer_address + " has a copy of its data directory");
-}
-
-absl::StatusOr<Hello> ClusterJoin::OnExchange(const Hello& peer) {
-  // Across a recovery the hellos still travel, so that the node that was left behind learns of it.
-  const ClusterId ours = dir_.identity().cluster;
-  if (IsRecoveredFrom(peer.cluster, ours)) {
-    // Any recovered copy calls the nodes that its directory names, so a call proves nothing.
-    NoteRefusal(MayBeLeftBehind(peer));
-    return LocalHello();
-  }
-  if (IsRecoveredFrom(ours, peer.cluster)) {
-    // Lost nodes of an older release stay up and refuse this one, which is right all the same.
-    was_accepted_ = true;
-  } else {
-    FLOTILLA_RETURN_IF_ERROR(CheckPeer(peer));
-    FLOTILLA_RETURN_IF_ERROR(CheckIsOnlyProcess(peer, /*called=*/""));
-  }
-  Learn(peer, /*called=*/"");
-  return LocalHello();
-}
-
 absl::Status ClusterJoin::CheckPeer(const Hello& peer) const {
   const uint32_t version = dir_.identity().cluster_version;
   if (peer.protocol_oldest > hello_.protocol_newest) {
@@ -409,20 +323,26 @@ void ClusterJoin::Learn(const Hello& peer, const std::string& called) {
     return;
   }
   if (!CheckIsOnlyProcess(peer, called).ok()) return;
+  // An empty node that wants to join this cluster calls. One that only answers is a stranger.
+  if (joined() && peer.cluster.is_none() && !called.empty()) return;
   unlisted_rounds_.erase(peer.self.node);
   NodeAddress& known = peers_[peer.self.node];
   if (known != peer.self) {
+    if (known.incarnation != peer.self.incarnation) file_.memory().seen.erase(peer.self.node);
     known = peer.self;
+    vacated_.erase(known.peer_address);
+    file_.SaveNow();
     listener_.OnPeerAddress(known);
   }
   // Two nodes that joined later stand in nobody's join list: they meet through those who know both.
-  for (const std::string& other : peer.others) {
-    if (hearsay_.size() < kHearsayMax) hearsay_.insert(other);
-  }
+  for (const std::string& other : peer.others) AddHint(other);
   if (peer.cluster.is_none()) return;
   if (!joined()) return Adopt(peer);
   // The node refuses this peer's messages until a later try succeeds.
   RaiseVersion(peer.protocol_oldest).IgnoreError();
+  rollback_.OnReport(peer.self.node, peer.progress);
+  if (rollback_.OnWitness(peer, hello_.self)) listener_.OnWentBack();
+  NoteHeard(peer.self.peer_address);
 }
 
 absl::Status ClusterJoin::RaiseVersion(uint32_t version) {
@@ -535,6 +455,7 @@ void ClusterJoin::Save(ClusterId cluster, std::vector<NodeAddress> initial_nodes
     peers_[initial_node.node] = initial_node;
     listener_.OnPeerAddress(initial_node);
   }
+  file_.SaveNow();
   executor_.Post(lifetime_.Guard([this] { listener_.OnJoined(); }));
 }
 

@@ -10,6 +10,9 @@
 // lost. So it listens for two seconds first: a cluster that has grown out of it calls it more
 // often.
 //
+// A member remembers its peers on disk, and finds its cluster through any of them or through the
+// join list. Those addresses may belong to others by now, whom it neither enlists nor obeys.
+//
 // A copy of a data directory, recovered or not, says the same about itself as the original would.
 // So a node judges such a claim by who answers at the address that it knows (decision 32).
 #ifndef FLOTILLA_NODE_CLUSTER_JOIN_H_
@@ -30,7 +33,9 @@
 #include "base/logger.h"
 #include "base/random.h"
 #include "node/api/peer_transport.h"
+#include "node/rollback_watch.h"
 #include "node/state/data_dir.h"
+#include "node/state/peer_file.h"
 
 namespace flotilla::node {
 
@@ -59,23 +64,35 @@ class ClusterJoin {
     virtual void OnJoinFailed(absl::Status status) = 0;
     // The directory holds this cluster version durably. Called at once when it may have changed.
     virtual void OnClusterVersion(uint32_t version) = 0;
+    // A peer has shown that this node has gone back in time (see RollbackWatch).
+    virtual void OnWentBack() = 0;
+    // ClusterJoin::awaits_witnesses has become false.
+    virtual void OnWitnessesHeard() = 0;
   };
 
   // `hello` says what to tell peers; its cluster, version and initial nodes are filled in here.
-  ClusterJoin(Hello hello, DataDir& dir, Clock& clock, Executor& executor, PeerTransport& transport,
-              Logger& logger, Random random, Listener& listener);
+  ClusterJoin(Hello hello, DataDir& dir, PeerFile& file, RollbackWatch& rollback, Clock& clock,
+              Executor& executor, PeerTransport& transport, Logger& logger, Random random,
+              Listener& listener);
   ~ClusterJoin();
 
   // Begins to ask around, and goes on for life: peers that are not connected may have moved.
   void Start();
 
   bool joined() const { return !dir_.identity().cluster.is_none(); }
+  // True for a moment after a restart, while some peer that might know of a rollback has neither
+  // answered nor failed to.
+  bool awaits_witnesses() const { return !unheard_.empty(); }
   // What it waits for, in words, for an operator.
   std::string Describe() const;
 
+  const NodeAddress& self() const { return hello_.self; }
   Hello LocalHello() const;
   // A peer says hello and gets ours; an empty node learns its cluster this way too.
   absl::StatusOr<Hello> OnExchange(const Hello& peer);
+  // Names an address at which a peer may be. It is asked once, in the next round.
+  void AddHint(const std::string& address);
+  void OnProgress(NodeId peer, const ProgressReport& report);
   // Whether a peer may open a stream to us.
   absl::Status CheckPeer(const Hello& peer) const;
   // Stores a cluster version that is above this member's, which blocks. It fails if the node lacks
@@ -96,10 +113,14 @@ class ClusterJoin {
                absl::StatusOr<std::string> reply);
   void JudgeRefusals();
   bool AllOthersListedRefuse() const;
+  bool MayHaveMovedOn() const;
   bool IsCurrentAddress(NodeId node, const std::string& address) const;
   void OnRecoveredPeer(const Hello& peer, const std::string& called);
   // `called` is the address at which the peer has answered; empty if it has called this node.
   absl::Status CheckIsOnlyProcess(const Hello& peer, const std::string& called);
+  absl::Status CheckIsNotOutdated(const Hello& peer, const std::string& former) const;
+  bool ConcernsEmptyNode(const Hello& caller) const;
+  void NoteHeard(const std::string& address);
   void Learn(const Hello& peer, const std::string& called);
   void Adopt(const Hello& peer);
   void MaybeForm();
@@ -113,6 +134,8 @@ class ClusterJoin {
 
   const Hello hello_;
   DataDir& dir_;
+  PeerFile& file_;
+  RollbackWatch& rollback_;
   Clock& clock_;
   Executor& executor_;
   PeerTransport& transport_;
@@ -136,16 +159,21 @@ class ClusterJoin {
   // Rounds in a row in which all others that are listed refused, and nobody had taken this node.
   uint64_t refused_rounds_ = 0;
   bool was_accepted_ = false;  // a member of its cluster has taken this process
+  // A node of another cluster has called this address as that of a member.
+  bool is_expected_by_stranger_ = false;
   // A peer has said in this round that another process runs as this node; and such rounds in a row
   // in which this node was connected to nobody.
   bool is_duplicate_ = false;
   uint64_t duplicate_rounds_ = 0;
-  std::map<NodeId, NodeAddress> peers_;
+  std::map<NodeId, NodeAddress>& peers_ = file_.memory().peers;
+  // The addresses of the peers for which `awaits_witnesses` waits.
+  std::set<std::string> unheard_;
   // For how many rounds in a row a peer has been silent, and unknown to the metadata shard.
   std::map<NodeId, uint64_t> unlisted_rounds_;
   // The addresses in the join list at which a removed peer was.
-  std::set<std::string> vacated_;
-  // Addresses of connected peers that have also called from elsewhere; asked in the next round.
+  std::set<std::string>& vacated_ = file_.memory().vacated;
+  // Addresses of connected peers that have also called from elsewhere, or have gone back in time;
+  // asked in the next round.
   std::set<std::string> disputed_;
   // Addresses that peers named, to be asked in the next round.
   std::set<std::string> hearsay_;

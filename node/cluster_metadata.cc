@@ -137,6 +137,24 @@ void ClusterMetadata::ReadMetadata(kv::ScanPage page, ReadDone done) {
   replica->requests().Read({std::move(request), std::move(done)});
 }
 
+void ClusterMetadata::ReadStoredNodes(std::function<void(const sharding::NodeRecord&)> visit) {
+  Replica* const replica = MetadataReplica();
+  if (replica == nullptr) return;
+  ReadRequest request;
+  request.context.deadline = context_.env.clock.Now() + kLoadLimit;
+  request.target = {.shard = kv::kMetadataShard, .version = 0, .forwarded = true};
+  request.level = ReadLevel::kStale;
+  const std::string prefix(kv::kMetadataPrefix);
+  request.read.operation = kv::ScanPage{.from = prefix + "n", .to = prefix + "o"};
+  const auto take = [visit = std::move(visit)](const ReadReply& reply) {
+    for (const std::optional<kv::Row>& row : reply.result.rows) {
+      if (!row.has_value()) continue;
+      if (const auto node = sharding::DecodeNodeRecord(row->value); node.ok()) visit(*node);
+    }
+  };
+  replica->requests().Read({std::move(request), take});
+}
+
 void ClusterMetadata::WriteMetadata(kv::Operation operation, WriteDone done) {
   Replica* const replica = replicas_.Find(kv::kMetadataShard);
   if (replica == nullptr) return done({.error = NoLeader(), .result = {}});

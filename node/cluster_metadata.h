@@ -30,6 +30,9 @@ class ClusterMetadata {
   void OnUpdate(NodeId from, const MetadataUpdate& update);
   void Obey(const ShardOrder& order);
 
+  // Shows the nodes in this node's replica of the metadata shard, if any. It needs no leader.
+  void ReadStoredNodes(std::function<void(const sharding::NodeRecord&)> visit);
+
   MetadataStatus Status() const;
   // Whether this node has ever heard of a shard with this id.
   bool IsTaken(ShardId shard) const;

@@ -114,6 +114,9 @@ absl::Status NodeImpl::Open() {
     FLOTILLA_RETURN_IF_ERROR(dir_->CheckEmptyLogIsNew());
   }
   dir_->RepairIdentityFiles();
+  peer_file_ = std::make_unique<PeerFile>(options_.data_dir, *dir_, env_.disk, env_.clock,
+                                          env_.executor, env_.sequences, env_.logger);
+  rollback_ = std::make_unique<RollbackWatch>(*peer_file_, env_.logger, random_.Split());
   Generation newest;
   for (const storage::RecoveredGroup& group : recovery.groups) {
     newest = std::max(newest, group.generation);
@@ -135,8 +138,9 @@ absl::Status NodeImpl::Open() {
     if (replica != nullptr) replica->views().Pin(view, env_.clock.Now());
   }
 
-  join_ = std::make_unique<ClusterJoin>(HelloOf(options_, *dir_), *dir_, env_.clock, env_.executor,
-                                        env_.transport, env_.logger, random_.Split(), *this);
+  join_ = std::make_unique<ClusterJoin>(HelloOf(options_, *dir_), *dir_, *peer_file_, *rollback_,
+                                        env_.clock, env_.executor, env_.transport, env_.logger,
+                                        random_.Split(), *this);
   upgrade_ = std::make_unique<ClusterUpgrade>(*join_, env_.transport, [this] { return Status(); });
   router_ = std::make_unique<RequestRouter>(*context_, *locator_, *join_, budget_);
   // After a restart its replicas take part at once; peers are found meanwhile.
@@ -242,6 +246,7 @@ void NodeImpl::Tick() {
   for (const NodeId peer : shard_peers_) {
     if (IsConnected(peer)) AskForClock(peer);
   }
+  ReportProgress();
   transport_.Tick();
   broadcaster_.Tick(options_.tick);
   for (const auto& [peer, address] : peers_->addresses()) transport_.Seek(peer);
@@ -265,6 +270,8 @@ void NodeImpl::Tick() {
   if (state_.phase == NodePhase::kServing && state_.ticks % kTicksBetweenFoundings == 0) {
     replicas_->FoundMissing();
     replicas_->AskAboutReplicas();
+    if (reporter_->nodes().empty()) SeekStoredPeers();
+    if (rollback_->went_back() && HasCaughtUp()) rollback_->OnAllCaughtUp();
   }
   ScheduleTurn();
   // The next tick counts from now, so one tick follows a pause. A burst of missed ticks would only
@@ -344,6 +351,7 @@ void NodeImpl::Stop(Duration limit, Task done) {
   state_.phase = NodePhase::kStopping;
   env_.logger.Info("node_stopping");
   broadcaster_.BeginToStop();
+  peer_file_->Flush();
   if (state_.cluster_version >= kv::kVersionWithSavedViews) {
     for (const auto& [shard, replica] : replicas_->running()) {
       for (const SavedViews::View& view : replica->views().All()) saved_views_->Add(view);
@@ -370,7 +378,7 @@ void NodeImpl::StopWhenIdle(MonoTime limit, Task done) {
         if (context_->LacksSpace()) return absl::ResourceExhaustedError("the disk is full");
         return false;
       });
-  const bool is_busy = budget_.requests() > 0 || !broadcaster_.IsIdle();
+  const bool is_busy = budget_.requests() > 0 || !broadcaster_.IsIdle() || peer_file_->is_writing();
   if ((handing_over || !has_saved || is_busy) && env_.clock.Now() < limit) {
     env_.executor.PostAt(env_.clock.Now() + kStopPoll,
                          lifetime_.Guard([this, limit, done = std::move(done)]() mutable {
@@ -392,7 +400,7 @@ void NodeImpl::StopWhenIdle(MonoTime limit, Task done) {
 
 NodeStatus NodeImpl::Status() const {
   NodeStatus status;
-  status.self = join_->LocalHello().self;
+  status.self = join_->self();
   status.cluster = dir_->identity().cluster;
   status.cluster_version = state_.cluster_version;
   status.phase = state_.phase;
@@ -407,7 +415,10 @@ NodeStatus NodeImpl::Status() const {
       status.replicas.push_back(std::move(replica));
     }
   };
-  for (const auto& [shard, replica] : replicas_->running()) list(replica->Status());
+  for (const auto& [shard, replica] : replicas_->running()) {
+    list(replica->Status());
+    status.went_back_in_time |= rollback_->MustAbstain(shard);
+  }
   for (const auto& [shard, failed] : replicas_->failed()) {
     ReplicaStatus replica;
     replica.shard = shard;

@@ -105,6 +105,8 @@ class NodeImpl final : public Node, public ClusterJoin::Listener {
   }
   void OnJoinFailed(absl::Status status) override;
   void OnClusterVersion(uint32_t version) override;
+  void OnWentBack() override;
+  void OnWitnessesHeard() override;
 
  private:
   class Host final : public ReplicaHost, public RelayingTransport::Listener {
@@ -135,6 +137,8 @@ class NodeImpl final : public Node, public ClusterJoin::Listener {
     const sharding::SlotRange* SlotRangeWith(sharding::Slot slot) const override {
       return node_.locator_->SlotRangeWith(slot);
     }
+    bool MustAbstain(ShardId shard) const override { return node_.rollback_->MustAbstain(shard); }
+    void OnCaughtUp(ShardId shard) override { node_.rollback_->OnCaughtUp(shard); }
     void OnRemoved(ShardId shard, ReplicaId replica) override;
     void OnFailed(ShardId shard, ReplicaId replica) override;
 
@@ -159,10 +163,18 @@ class NodeImpl final : public Node, public ClusterJoin::Listener {
 
   // Asks for the wall clock of a peer if that is due, and sends it a DiskReport along.
   void AskForClock(NodeId peer);
+  // Tells the peers how far the log reaches, if that is due and news.
+  void ReportProgress();
+  // Whether every replica that this node has, or should have, has caught up after a rollback.
+  bool HasCaughtUp() const;
+  // Has the peers sought at the addresses in this node's replica of the metadata shard.
+  void SeekStoredPeers();
   // Sends with the next turn, or at once if the node has stopped.
   void Transmit(NodeId to, const PeerItem& item);
   // Hands one item of a peer's message to the part that it is for (node_peers.cc).
   void Deliver(NodeId from, PeerItem item);
+  // The same for what peers exchange about their clocks, disks and logs.
+  void DeliverReading(NodeId from, const PeerItem& item);
 
   NodeOptions options_;
   NodeEnvironment env_;
@@ -182,6 +194,8 @@ class NodeImpl final : public Node, public ClusterJoin::Listener {
   // The pointers are valid once Open has succeeded.
   std::unique_ptr<DataDir> dir_;
   std::unique_ptr<storage::Log> log_;
+  std::unique_ptr<PeerFile> peer_file_;
+  std::unique_ptr<RollbackWatch> rollback_;
   RelayingTransport transport_{options_.node, env_.transport, env_.clock, *this, host_};
   Outbox outbox_;
   Forwarder forwarder_;
@@ -210,6 +224,15 @@ class NodeImpl final : public Node, public ClusterJoin::Listener {
   absl::flat_hash_set<ShardId> is_awaiting_turn_;  // the same shards
   // The nodes that had a member of a local replica's group at the last tick, ascending.
   std::vector<NodeId> shard_peers_;
+  // Votes and requests for them wait here while ClusterJoin::awaits_witnesses.
+  std::vector<std::pair<NodeId, raft::Message>> held_votes_;
+  // The last report of progress to the peers in `shard_peers_`, and to all the others.
+  struct SentProgress {
+    ProgressReport report;
+    MonoTime next_at = MonoTime::min();
+  };
+  SentProgress progress_to_shard_peers_;
+  SentProgress progress_to_others_;
   bool turn_scheduled_ = false;
   TimerId tick_timer_ = 0;
   int64_t idle_period_ = 0;  // the time of the last tick, in units of kIdleInterval

@@ -4,12 +4,27 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/limit.h"
 #include "base/status_macros.h"
 #include "kv/cluster_version.h"
 #include "node/node_impl.h"
 #include "node/peer/address_codec.h"
 
 namespace flotilla::node {
+
+namespace {
+
+// The peers in a node's groups are the witnesses that matter, and reports to them share envelopes
+// with heartbeats. The others need the reports only to refuse outdated copies.
+FLOTILLA_LIMIT(Duration, kBetweenProgressReports, 200ms, 50ms);
+FLOTILLA_LIMIT(Duration, kBetweenProgressReportsToOthers, 2s, 500ms);
+
+bool IsAboutVotes(const raft::Message& message) {
+  return std::holds_alternative<raft::VoteRequest>(message.body) ||
+         std::holds_alternative<raft::VoteResponse>(message.body);
+}
+
+}  // namespace
 
 void NodeImpl::OnJoined() {
   if (state_.phase == NodePhase::kStopping || state_.phase == NodePhase::kFailed) return;
@@ -28,7 +43,54 @@ void NodeImpl::OnClusterVersion(uint32_t version) {
   transport_.SetClusterVersion(version);
   outbox_.SetClusterVersion(version);
   if (version >= kv::kVersionWithIndexRecord) log_->BeginIndexRecords();
+  if (version >= kv::kVersionWithRememberedPeers) rollback_->Begin(log_->Status().durable_lsn);
   metrics_.cluster_version.Set(version);
+}
+
+void NodeImpl::OnWentBack() {
+  for (const auto& [shard, replica] : replicas_->running()) replica->Abstain();
+}
+
+void NodeImpl::OnWitnessesHeard() {
+  for (auto& [from, vote] : std::exchange(held_votes_, {})) {
+    replicas_->DeliverRaft(from, std::move(vote));
+  }
+}
+
+void NodeImpl::ReportProgress() {
+  if (state_.cluster_version < kv::kVersionWithRememberedPeers) return;
+  rollback_->OnDurable(log_->Status().durable_lsn);
+  const MonoTime now = env_.clock.Now();
+  const auto send = [&](SentProgress& sent, Duration pause, bool to_shard_peers) {
+    if (now < sent.next_at) return;
+    ProgressReport report = rollback_->Report();
+    if (report == sent.report) return;
+    for (const auto& [peer, since] : peers_->connected()) {
+      if (SharesShardWith(peer) == to_shard_peers) context_->Send(peer, report);
+    }
+    sent = {.report = std::move(report), .next_at = now + pause};
+  };
+  send(progress_to_shard_peers_, kBetweenProgressReports, true);
+  send(progress_to_others_, kBetweenProgressReportsToOthers, false);
+}
+
+// The node may have got a replica in the time that it has lost. That one begins again empty, under
+// its former id, and must abstain like the others.
+bool NodeImpl::HasCaughtUp() const {
+  const auto abstains = [this](const auto& each) { return rollback_->MustAbstain(each.first); };
+  const auto is_awaited = [&](const auto& each) {
+    return each.second.claim.configuration.On(options_.node) != nullptr && abstains(each);
+  };
+  const sharding::ShardMap& map = reporter_->map();
+  return map.IsBootstrapped() && std::ranges::none_of(map.shards(), is_awaited) &&
+         std::ranges::none_of(replicas_->running(), abstains) &&
+         std::ranges::none_of(replicas_->failed(), abstains);
+}
+
+// These rows serve when PEERS is missing or old, as in a directory that release 0.4.0 has written.
+void NodeImpl::SeekStoredPeers() {
+  metadata_->ReadStoredNodes(lifetime_.Guard(
+      [this](const sharding::NodeRecord& node) { join_->AddHint(node.peer_address); }));
 }
 
 void NodeImpl::OnPeerAddress(const NodeAddress& peer) {
@@ -123,7 +185,11 @@ void NodeImpl::Deliver(NodeId from, PeerItem item) {
     return sent.from.node == from ? replicas_->Find(sent.group) : nullptr;
   };
   if (auto* message = std::get_if<raft::Message>(&item)) {
-    replicas_->DeliverRaft(from, std::move(*message));
+    if (join_->awaits_witnesses() && IsAboutVotes(*message)) {
+      held_votes_.emplace_back(from, std::move(*message));
+    } else {
+      replicas_->DeliverRaft(from, std::move(*message));
+    }
   } else if (auto* write = std::get_if<ForwardedWrite>(&item)) {
     Write(std::move(write->request), [this, from, id = write->id](WriteReply reply) {
       context_->Send(from, WriteAnswer{.id = id, .reply = std::move(reply)});
@@ -164,12 +230,6 @@ void NodeImpl::Deliver(NodeId from, PeerItem item) {
   } else if (auto* verdict = std::get_if<ScrubVerdict>(&item)) {
     if (Replica* replica = replicas_->Find(verdict->group))
       replica->scrubber().OnVerdict(from, *verdict);
-  } else if (auto* asked = std::get_if<ClockQuestion>(&item)) {
-    context_->Send(from, ClockAnswer{*asked, kv::UnixMillis(env_.clock.WallNow())});
-  } else if (auto* reading = std::get_if<ClockAnswer>(&item)) {
-    state_.peer_clocks.OnAnswer(from, *reading, env_.clock.Now());
-  } else if (auto* disk = std::get_if<DiskReport>(&item)) {
-    state_.disk_health.OnReport(from, *disk, env_.clock.Now());
   } else if (auto* limit = std::get_if<WriteLimit>(&item)) {
     if (Replica* replica = addressee_of(*limit)) replica->requests().writes().OnWriteLimit(*limit);
   } else if (auto* report = std::get_if<MetadataReport>(&item)) {
@@ -185,6 +245,20 @@ void NodeImpl::Deliver(NodeId from, PeerItem item) {
     broadcaster_.OnBroadcast(from, *broadcast);
   } else if (auto* heard = std::get_if<BroadcastAnswer>(&item)) {
     broadcaster_.OnAnswer(from, std::move(*heard));
+  } else {
+    DeliverReading(from, item);
+  }
+}
+
+void NodeImpl::DeliverReading(NodeId from, const PeerItem& item) {
+  if (const auto* asked = std::get_if<ClockQuestion>(&item)) {
+    context_->Send(from, ClockAnswer{*asked, kv::UnixMillis(env_.clock.WallNow())});
+  } else if (const auto* reading = std::get_if<ClockAnswer>(&item)) {
+    state_.peer_clocks.OnAnswer(from, *reading, env_.clock.Now());
+  } else if (const auto* disk = std::get_if<DiskReport>(&item)) {
+    state_.disk_health.OnReport(from, *disk, env_.clock.Now());
+  } else if (const auto* progress = std::get_if<ProgressReport>(&item)) {
+    join_->OnProgress(from, *progress);
   }
 }
 

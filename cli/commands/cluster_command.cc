@@ -190,6 +190,7 @@ json StatusJson(const NodeStatus& node) {
   object["disk_full"] = node.disk_full;
   object["disk_hung"] = node.disk_hung;
   object["disk_slow"] = node.disk_slow;
+  object["went_back_in_time"] = node.went_back_in_time;
   object["version"] = node.version;
   object["log_bytes"] = node.log_bytes;
   object["connected"] = node.connected;

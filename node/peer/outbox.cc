@@ -23,7 +23,9 @@ PeerChannel ChannelOf(const PeerItem& item) {
   if (std::holds_alternative<ClockQuestion>(item) || std::holds_alternative<ClockAnswer>(item)) {
     return PeerChannel::kUrgent;
   }
-  if (std::holds_alternative<DiskReport>(item)) return PeerChannel::kUrgent;
+  if (std::holds_alternative<DiskReport>(item) || std::holds_alternative<ProgressReport>(item)) {
+    return PeerChannel::kUrgent;
+  }
   const bool snapshot = std::holds_alternative<SnapshotOffer>(item) ||
                         std::holds_alternative<SnapshotData>(item) ||
                         std::holds_alternative<SnapshotAnswer>(item);

@@ -101,6 +101,7 @@ Replica::Replica(ReplicaStart start, ReplicaContext& context)
                  start.generation) {
   shared_.copy_history = std::move(start.copy_history);
   if (HasState()) shared_.applied = shared_.applier.state();
+  if (context.host.MustAbstain(shared_.shard)) Abstain();
 }
 
 void Replica::Receive(raft::Message message) {
@@ -142,7 +143,8 @@ bool Replica::HasPeriodicWork() const {
          shared_.phase.is_applying() || requests_.pending_writes() > 0 ||
          !requests_.reads().IsIdle() || !state.txns.empty() || state.expiry.HasDeadlines() ||
          state.sweep_from.has_value() || splitter_.is_preparing() || scrubber_.IsScrubbing() ||
-         sender_.IsDelivering() || shared_.engine_stats.write_limit > 0;
+         sender_.IsDelivering() || shared_.engine_stats.write_limit > 0 ||
+         abstains_until_.has_value();
 }
 
 void Replica::OnSnapshotAnswer(const SnapshotAnswer& answer) {
@@ -228,9 +230,26 @@ void Replica::CampaignAsChild(int attempts) {
                                shared_.Alive([this, attempts] { CampaignAsChild(attempts - 1); }));
 }
 
+void Replica::Abstain() {
+  abstains_until_.emplace();
+  shared_.quiet_ticks = 0;
+  shared_.core.SetAbstains(true);
+}
+
+// Every replica asks for a read index now and then. That index covers all committed entries, and
+// so those that were committed on the word of this replica's lost log.
+void Replica::VoteAgainIfCaughtUp() {
+  if (!abstains_until_.has_value() || abstains_until_->is_none()) return;
+  if (shared_.core.applied() < *abstains_until_) return;
+  abstains_until_.reset();
+  shared_.core.SetAbstains(false);
+  context_.host.OnCaughtUp(shared_.shard);
+}
+
 void Replica::Turn() {
   if (shared_.phase.has_failed()) return;
   CheckInvariants();
+  VoteAgainIfCaughtUp();
   if (shared_.core.leader().node.is_none()) requests_.RefuseRetriedByForwarder();
   if (!shared_.phase.holds_snapshot()) {
     maintenance_.ProposeWhenDue(LeaderMaintenance::kTurn);
@@ -294,7 +313,10 @@ void Replica::CarryOut(raft::Outputs outputs) {
     requests_.writes().MarkStage(Stage::kCommitted, outputs.committed.back().index);
     for (raft::Entry& entry : outputs.committed) apply_queue_.Add(std::move(entry));
   }
-  for (const raft::ReadReady& ready : outputs.reads) requests_.reads().OnReadReady(ready);
+  for (const raft::ReadReady& ready : outputs.reads) {
+    if (abstains_until_ == LogIndex()) abstains_until_ = ready.index;
+    requests_.reads().OnReadReady(ready);
+  }
   for (const raft::FetchRequest& fetch : outputs.fetches) Fetch(fetch);
   for (const raft::SnapshotRequest& request : outputs.snapshots) sender_.Start(request);
 }

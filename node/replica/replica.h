@@ -16,6 +16,7 @@
 #define FLOTILLA_NODE_REPLICA_REPLICA_H_
 
 #include <memory>
+#include <optional>
 #include <vector>
 
 #include "node/api/status.h"
@@ -69,6 +70,9 @@ class Replica {
   // Campaigns repeatedly for a while, because the other members of a child may not exist yet.
   void CampaignAsChild(int attempts = 100);
 
+  // Stays out of elections until it has all that a leader has committed (node/rollback_watch.h).
+  void Abstain();
+
   // Does the work that the inputs since the last turn have caused.
   void Turn();
   // Applies entries and serves reads. The node calls it once the turn's records and messages have
@@ -106,6 +110,7 @@ class Replica {
   bool HasPeriodicWork() const;
   void TickIdly();
   void ContinueWithoutTurn();
+  void VoteAgainIfCaughtUp();
   // Carries them out. Returns whether they were more than messages.
   bool TakeOutputs();
   void CarryOut(raft::Outputs outputs);
@@ -132,6 +137,8 @@ class Replica {
 
   ApplyQueue apply_queue_;
   raft::Member last_leader_;
+  // Set while the replica abstains: the first read index that a leader has confirmed, or none.
+  std::optional<LogIndex> abstains_until_;
   // The numbers of log writes and log reads that the core is waiting for.
   size_t outstanding_persists_ = 0;
   size_t outstanding_fetches_ = 0;

@@ -98,7 +98,8 @@ TEST(Fuzz, ShardMapDelta) {
 }
 
 TEST(Fuzz, PeerHello) {
-  Fuzz(Golden({"node_hello"}), RoundTrip(node::DecodeHello, node::EncodeHello));
+  Fuzz(Golden({"node_hello", "peers/hello_with_progress"}),
+       RoundTrip(node::DecodeHello, node::EncodeHello));
 }
 
 TEST(Fuzz, RaftConfiguration) {

@@ -2,7 +2,9 @@ flotilla_test(node
   SOURCES
     cluster_join_copies_test.cc
     cluster_join_fixture.h
+    cluster_join_restart_test.cc
     cluster_join_test.cc
+    rollback_test.cc
     disk_trouble_test.cc
     failing_engine.h
     fake_transport.h

@@ -16,6 +16,7 @@
 #include "tests/simulation/machine/sim_clock.h"
 #include "tests/simulation/machine/sim_disk.h"
 #include "tests/simulation/machine/sim_executor.h"
+#include "tests/simulation/machine/sim_sequence.h"
 #include "tests/simulation/machine/sim_world.h"
 #include <gtest/gtest.h>
 
@@ -30,7 +31,8 @@ class Joiner : public ClusterJoin::Listener {
          std::vector<std::string> join, uint32_t initial_nodes, const kv::Limits& limits = {},
          uint64_t place = 0)
       : clock_(world),
-        executor_(world, clock_, static_cast<simulation::NodeIndex>(id), {}, Random(id)) {
+        executor_(world, clock_, static_cast<simulation::NodeIndex>(id), {}, Random(id)),
+        sequences_(world, static_cast<simulation::NodeIndex>(id), {}, Random(id)) {
     // Every process of a node draws anew, as a real one does.
     Random random(world.Stream("joiner", world.events() * 100 + id));
     auto dir = DataDir::Open(disk, "/data", NodeId(id), random);
@@ -43,8 +45,11 @@ class Joiner : public ClusterJoin::Listener {
     hello.plan = {.shards = 1, .limits = limits, .session_limits = {}};
     hello.join = std::move(join);
     std::sort(hello.join.begin(), hello.join.end());
-    join_ = std::make_unique<ClusterJoin>(std::move(hello), *dir_, clock_, executor_, transport,
-                                          logger_, random.Split(), *this);
+    file_ =
+        std::make_unique<PeerFile>("/data", *dir_, disk, clock_, executor_, sequences_, logger_);
+    rollback_ = std::make_unique<RollbackWatch>(*file_, logger_, random.Split());
+    join_ = std::make_unique<ClusterJoin>(std::move(hello), *dir_, *file_, *rollback_, clock_,
+                                          executor_, transport, logger_, random.Split(), *this);
     join_->Start();
   }
 
@@ -59,6 +64,8 @@ class Joiner : public ClusterJoin::Listener {
   }
   void OnJoinFailed(absl::Status status) override { failure = status; }
   void OnClusterVersion(uint32_t) override {}
+  void OnWentBack() override {}
+  void OnWitnessesHeard() override {}
 
   ClusterJoin& join() { return *join_; }
   const Identity& identity() const { return dir_->identity(); }
@@ -77,8 +84,11 @@ class Joiner : public ClusterJoin::Listener {
  private:
   simulation::SimClock clock_;
   simulation::SimExecutor executor_;
+  simulation::SimSequenceSource sequences_;
   NullLogger logger_;
   std::unique_ptr<DataDir> dir_;
+  std::unique_ptr<PeerFile> file_;
+  std::unique_ptr<RollbackWatch> rollback_;
   std::unique_ptr<ClusterJoin> join_;
 };
 

@@ -454,6 +454,19 @@ TEST(RaftPreVote, WhoTimeOutTogetherDoNotSplitTheVote) {
   EXPECT_EQ(network.core(2).term(), Term(2));
 }
 
+TEST_P(RaftElection, AMemberThatAbstainsNeitherVotesNorCampaigns) {
+  TestNetwork network(options_);
+  network.Start(3);
+  network.Crash(3);
+  network.core(2).SetAbstains(true);
+  network.TickAll(10 * kTimeout);
+  EXPECT_EQ(network.Leader(), 0);
+  EXPECT_TRUE(network.core(2).Status().vote.is_none());
+  network.core(2).SetAbstains(false);
+  network.TickAll(10 * kTimeout);
+  EXPECT_NE(network.Leader(), 0);
+}
+
 TEST(RaftPreVote, MigrationCanCompleteElection) {
   // One member runs without PreVote yet, at a higher term.
   TestNetwork network(ElectionOptions(true));

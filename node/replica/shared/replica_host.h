@@ -34,6 +34,10 @@ class ReplicaHost : public ShardRouter {
   // another replica of the child is starting.
   virtual void RunChild(ReplicaStart start, ShardId parent, bool campaign) = 0;
 
+  // Whether the node has gone back in time, and its replica of the shard has yet to catch up.
+  virtual bool MustAbstain(ShardId shard) const = 0;
+  virtual void OnCaughtUp(ShardId shard) = 0;
+
   // The host may destroy the replica in response to these two, but only in a later task.
   //
   // The group has removed the replica. The host drops it and writes its tombstone.

@@ -37,6 +37,12 @@ Wait ExplainWaitOfMember(const node::NodeStatus& status, bool knows_users,
     return {"writes to this node's disk do not return",
             "check the disk; see docs/disk-failures.md"};
   }
+  if (status.went_back_in_time) {
+    return {
+        "this node has gone back in time, and votes only after it has caught up with a leader",
+        "start all other nodes; if shards still have no leader, restart this node with the file "
+        "ACCEPT_ROLLBACK in its data directory (read docs/disk-failures.md first)"};
+  }
   std::vector<const node::ReplicaStatus*> replicas;
   for (const node::ReplicaStatus& replica : status.replicas) replicas.push_back(&replica);
   if (status.metadata.replica.has_value()) replicas.push_back(&*status.metadata.replica);

@@ -275,6 +275,13 @@ TEST_F(ClusterHealthTest, AHungDiskIsNamedAndItsVotersDoNotCount) {
   EXPECT_EQ(cluster_.health().failures_tolerated, 0u);
 }
 
+TEST_F(ClusterHealthTest, ANodeThatWentBackInTimeIsNamedWithTheRemedy) {
+  cluster_.nodes[1].went_back_in_time = true;
+  ASSERT_THAT(Problems(), ElementsAre(HasSubstr("node 2 has gone back in time")));
+  EXPECT_THAT(Problems()[0], HasSubstr("ACCEPT_ROLLBACK"));
+  EXPECT_EQ(cluster_.health().failures_tolerated, 0u);
+}
+
 TEST_F(ClusterHealthTest, ASlowDiskIsAWarning) {
   cluster_.nodes[1].disk_slow = true;
   const ClusterHealth health = cluster_.health();

@@ -5,6 +5,7 @@
 #include "node/peer/address_codec.h"
 #include "node/peer/envelope.h"
 #include "node/state/data_dir.h"
+#include "node/state/peer_file.h"
 #include "node/state/saved_views.h"
 #include "tests/support/golden_file.h"
 #include <gtest/gtest.h>
@@ -62,6 +63,44 @@ TEST(GoldenFormats, Hello) {
   const auto read = DecodeHello(tests::ReadGoldenFile("node_hello.hex"));
   ASSERT_TRUE(read.ok()) << read.status();
   EXPECT_EQ(read->join, hello.join);
+}
+
+ProgressReport GoldenProgress() {
+  return {.spans = {{0xa1, Lsn(0), Lsn(7)}, {0xa3, Lsn(8), Lsn(300)}}, .lost = {5}};
+}
+
+TEST(GoldenFormats, HelloWithProgress) {
+  Hello hello = DecodeHello(tests::ReadGoldenFile("node_hello.hex")).value();
+  hello.progress = GoldenProgress();
+  hello.witnessed = {{GoldenAddress(1), {0xb1, Lsn(2), Lsn(9)}}};
+  const std::string golden = tests::ReadGoldenFile("peers/hello_with_progress.hex");
+  EXPECT_EQ(tests::ToHex(EncodeHello(hello)), tests::ToHex(golden));
+  EXPECT_EQ(DecodeHello(golden).value().witnessed, hello.witnessed);
+}
+
+TEST(GoldenFormats, AReportOfProgress) {
+  EnvelopeWriter writer;
+  writer.Add(GoldenProgress(), kGoldenTime);
+  const std::string golden = tests::ReadGoldenFile("peers/progress_report.hex");
+  EXPECT_EQ(tests::ToHex(writer.Take(5)), tests::ToHex(golden));
+  std::vector<PeerItem> items;
+  const auto keep = [&](PeerItem item) { items.push_back(std::move(item)); };
+  ASSERT_EQ(ReadEnvelope(golden, kGoldenTime, keep), absl::OkStatus());
+  EXPECT_EQ(std::get<ProgressReport>(items.at(0)), GoldenProgress());
+}
+
+TEST(GoldenFormats, PeerFile) {
+  const PeerMemory memory{.owner = Incarnation(0x1002),
+                          .cluster = ClusterId(0xc1),
+                          .peers = {{NodeId(1), GoldenAddress(1)}},
+                          .vacated = {"n9:6171"},
+                          .seen = {{NodeId(1), {0xb1, Lsn(2), Lsn(9)}}},
+                          .own = GoldenProgress(),
+                          .went_back = true,
+                          .caught_up = {ShardId(7)}};
+  const std::string golden = tests::ReadGoldenFile("peers/peer_file.hex");
+  EXPECT_EQ(tests::ToHex(EncodePeerMemory(memory)), tests::ToHex(golden));
+  EXPECT_EQ(DecodePeerMemory(golden).value(), memory);
 }
 
 TEST(GoldenFormats, Envelope) {
