@@ -2,7 +2,22 @@
 
 from mutants import Change, Mutant
 
+NO_STORED_PEERS = Change("node/node_impl.cc",
+                         "    if (reporter_->nodes().empty()) SeekStoredPeers();\n", "")
+
 MUTANTS = [
+    Mutant(
+        name="peers_forgotten_by_a_restart",
+        wrong="After a restart a node knows only the initial nodes and its join list.",
+        changes=(Change("node/state/peer_file.cc", "  Read();\n", ""), NO_STORED_PEERS),
+        expected=("does not find its cluster",),
+        worlds=("moving",)),
+    Mutant(
+        name="peers_known_only_by_their_file",
+        wrong="A node whose file of peers is damaged ignores the rows of the metadata shard.",
+        changes=(NO_STORED_PEERS,),
+        expected=("does not find its cluster",),
+        worlds=("moving",)),
     Mutant(
         name="vote_forgotten_by_a_snapshot",
         wrong="A restart after a snapshot was installed has forgotten the vote in this term.",

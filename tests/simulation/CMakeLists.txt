@@ -304,6 +304,7 @@ flotilla_library(simulation_all
   SOURCES
     worlds.cc
     cluster/healing_cluster.cc
+    cluster/moving_world.cc
     scrub/row_damage.cc
     scrub/scrub_world.cc
     upgrade/newer_requests.cc
@@ -314,6 +315,7 @@ flotilla_library(simulation_all
   HEADERS
     worlds.h
     cluster/healing_cluster.h
+    cluster/moving_world.h
     scrub/row_damage.h
     scrub/scrub_world.h
     upgrade/newer_requests.h

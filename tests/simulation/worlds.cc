@@ -4,6 +4,7 @@
 
 #include "tests/simulation/backup/backup_world.h"
 #include "tests/simulation/cluster/cluster_world.h"
+#include "tests/simulation/cluster/moving_world.h"
 #include "tests/simulation/raft/raft_world.h"
 #include "tests/simulation/scrub/scrub_world.h"
 #include "tests/simulation/store/store_world.h"
@@ -23,6 +24,7 @@ std::vector<NamedWorld> AllWorlds() {
       {"backup", RunBackupWorld, RequiredBackupMarks(), 25, kBackupRegressions},
       {"scrub", RunScrubWorld, RequiredScrubMarks(), 20, kScrubRegressions},
       {"upgrade", RunUpgradeWorld, RequiredUpgradeMarks(), 20},
+      {"moving", RunMovingWorld, RequiredMovingMarks(), 5},
       {"expiry", store_with({kTtls, kRedis})},
       {"coordination", store_with({kTtls, kLeases, kWatches}), {}, 0, kCoordinationRegressions},
       {"transactions",
