@@ -18,24 +18,25 @@ std::vector<NamedWorld> AllWorlds() {
     return [focus](const RunRequest& request) { return store::RunStoreWorld(request, focus); };
   };
   return {
-      {"store", store_with({}), store::RequiredStoreMarks(), 80, kStoreRegressions},
+      {"store", store_with({}), store::RequiredStoreMarks(), 40, kStoreRegressions},
       {"cluster", RunClusterWorld, RequiredClusterMarks(), 100, kClusterRegressions},
       {"raft", RunRaftWorld, RequiredRaftMarks(), 100, kRaftRegressions},
       {"backup", RunBackupWorld, RequiredBackupMarks(), 25, kBackupRegressions},
       {"scrub", RunScrubWorld, RequiredScrubMarks(), 20, kScrubRegressions},
       {"upgrade", RunUpgradeWorld, RequiredUpgradeMarks(), 20},
-      {"moving", RunMovingWorld, RequiredMovingMarks(), 5},
-      {"expiry", store_with({kTtls, kRedis})},
-      {"coordination", store_with({kTtls, kLeases, kWatches}), {}, 0, kCoordinationRegressions},
+      {"moving", RunMovingWorld, RequiredMovingMarks(), 20},
+      // Together these get as many seeds as the store world, where each feature is rarer.
+      {"expiry", store_with({kTtls, kRedis}), {}, 8},
+      {"coordination", store_with({kTtls, kLeases, kWatches}), {}, 6, kCoordinationRegressions},
       {"transactions",
        store_with({kTtls, kTransactions, kSnapshotReads}),
        {},
-       0,
+       8,
        kTransactionRegressions},
-      {"databases", store_with({kRedis, kScripts, kTransactions, kTtls, kDatabases})},
-      {"collections", store_with({kRedis, kScripts, kCollections})},
-      {"users", store_with({kUsers})},
-      {"channels", store_with({kChannels})},
+      {"databases", store_with({kRedis, kScripts, kTransactions, kTtls, kDatabases}), {}, 4},
+      {"collections", store_with({kRedis, kScripts, kCollections}), {}, 6},
+      {"users", store_with({kUsers}), {}, 5},
+      {"channels", store_with({kChannels}), {}, 3},
   };
 }
 

@@ -18,8 +18,8 @@ struct NamedWorld {
   RunSeed run;
   // A sweep must have seen these situations.
   std::span<const std::string_view> required_marks{};
-  // The tests run this share of FLOTILLA_SIM_SEEDS.
-  uint64_t tested_percent = 0;
+  // The tests run this share of FLOTILLA_SIM_SEEDS. No world is left out.
+  uint64_t tested_percent = 5;
   std::span<const RegressionSeed> regressions{};
 };
 

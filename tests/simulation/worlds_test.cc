@@ -17,13 +17,18 @@
 namespace flotilla::simulation {
 namespace {
 
-bool IsNotSwept(const NamedWorld& world) { return world.tested_percent == 0; }
-bool HasNoRegressions(const NamedWorld& world) { return world.regressions.empty(); }
-
-std::vector<NamedWorld> WorldsExcept(bool (*is_excluded)(const NamedWorld&)) {
+std::vector<NamedWorld> WorldsWithRegressions() {
   std::vector<NamedWorld> worlds = AllWorlds();
-  std::erase_if(worlds, is_excluded);
+  std::erase_if(worlds, [](const NamedWorld& world) { return world.regressions.empty(); });
   return worlds;
+}
+
+// Otherwise no check would require these situations. tests/suite/catalogue.py has CI's seeds.
+TEST(Worlds, ThoseWithRequiredMarksGetEnoughOfAThousandSeeds) {
+  for (const NamedWorld& world : AllWorlds()) {
+    if (world.required_marks.empty()) continue;
+    EXPECT_GE(1000 * world.tested_percent / 100, kSeedsForAllMarks) << world.name;
+  }
 }
 
 class WorldSweep : public ::testing::TestWithParam<NamedWorld> {};
@@ -32,17 +37,19 @@ TEST_P(WorldSweep, EverySeedKeepsItsPromisesAndReplays) {
   const NamedWorld& world = GetParam();
   SweepOptions options = SweepSettings();
   options.seeds = (options.seeds * world.tested_percent + 99) / 100;
+  ASSERT_GT(options.seeds, 0u);
   options.replay_command = "make sim WORLD=" + world.name;
   const SweepSummary summary = Sweep(world.run, options, stdout);
   std::printf("%s\n", summary.ToJson(world.required_marks).c_str());
   EXPECT_EQ(summary.seeds, options.seeds);
   EXPECT_TRUE(summary.failures.empty());
   EXPECT_EQ(summary.Count("check.unknown"), 0u) << "a history that could not be judged";
-  if (options.seeds < kSeedsForAllMarks) GTEST_SKIP() << "too few seeds to expect all situations";
-  EXPECT_THAT(summary.Missing(world.required_marks), ::testing::IsEmpty());
+  if (options.seeds >= kSeedsForAllMarks) {
+    EXPECT_THAT(summary.Missing(world.required_marks), ::testing::IsEmpty());
+  }
 }
 
-INSTANTIATE_TEST_SUITE_P(, WorldSweep, ::testing::ValuesIn(WorldsExcept(IsNotSwept)),
+INSTANTIATE_TEST_SUITE_P(, WorldSweep, ::testing::ValuesIn(AllWorlds()),
                          [](const auto& tested) { return tested.param.name; });
 
 class WorldRegressions : public WorldSweep {};
@@ -54,7 +61,7 @@ TEST_P(WorldRegressions, SeedsThatFailedOncePass) {
   }
 }
 
-INSTANTIATE_TEST_SUITE_P(, WorldRegressions, ::testing::ValuesIn(WorldsExcept(HasNoRegressions)),
+INSTANTIATE_TEST_SUITE_P(, WorldRegressions, ::testing::ValuesIn(WorldsWithRegressions()),
                          [](const auto& tested) { return tested.param.name; });
 
 TEST(ClusterSweep, HistoriesAreValidWhenTheyAreReadBack) {

@@ -1,5 +1,4 @@
-// Which seeds every scenario runs with: 1 to 5, fewer where FLOTILLA_SIM_SEEDS says that the
-// simulator shall do less than usual, more where it says more.
+// Which seeds every scenario runs with: one for each 40 of FLOTILLA_SIM_SEEDS, and five without it.
 #ifndef FLOTILLA_TESTS_SIMULATION_SCENARIOS_SCENARIO_SEEDS_H_
 #define FLOTILLA_TESTS_SIMULATION_SCENARIOS_SCENARIO_SEEDS_H_
 
