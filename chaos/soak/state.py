@@ -16,8 +16,10 @@ from chaos.soak.model import Difference
 
 FILE = "soak.json"
 GROWTH_MAX = 1.2
-# In a shorter soak, caches and logs are still filling in the second quarter.
-GROWTH_MINUTES_MIN = 120
+# Caches and logs are still filling for this long.
+FILLING_MINUTES = 30
+# A shorter soak has too little time between that and its last quarter.
+GROWTH_MINUTES_MIN = 80
 LEVELS_MIN = 3
 COUNTS = ("ok", "faults", "lost", "revived", "diverged", "crashes")
 _SAMPLES_MAX = 4000
@@ -118,9 +120,12 @@ class State:
                 **{name: self.counts[name] for name in COUNTS}, **self.growths()}
 
     def _growth(self, measure: Callable[[Sequence[Sample]], float]) -> float | None:
+        quarter = self.seconds / 4
+        is_judged = self.seconds >= 60 * GROWTH_MINUTES_MIN
+        early = max(quarter, 60 * FILLING_MINUTES) if is_judged else quarter
         second, last = ([sample for sample in self.samples
-                         if (quarter - 1) / 4 <= sample.seconds / self.seconds <= quarter / 4]
-                        for quarter in (2, 4))
+                         if start <= sample.seconds <= start + quarter]
+                        for start in (early, 3 * quarter))
         if min(len(second), len(last)) < 2 or not measure(second):
             return None
         return round(measure(last) / measure(second), 3)

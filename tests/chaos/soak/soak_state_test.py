@@ -26,9 +26,16 @@ def test_the_last_line_of_a_steady_soak() -> None:
 
 
 @pytest.mark.parametrize("growing", ["rss", "spared_rss", "disk", "cpu_seconds"])
-def test_growth_fails_a_soak_of_two_hours(growing: str) -> None:
-    assert soaked(119, growing).last_line()["verdict"] == "valid"
-    assert soaked(120, growing).last_line()["verdict"] == "invalid"
+def test_growth_fails_a_soak_that_is_long_enough(growing: str) -> None:
+    assert soaked(79, growing).last_line()["verdict"] == "valid"
+    assert soaked(80, growing).last_line()["verdict"] == "invalid"
+
+
+def test_caches_that_fill_in_the_first_half_hour_are_no_growth() -> None:
+    state = soaked(80)
+    state.samples = [each._replace(rss=1) if each.seconds < 30 * 60 else each
+                     for each in state.samples]
+    assert state.last_line()["verdict"] == "valid"
 
 
 def test_an_activity_that_mostly_fails_makes_the_soak_void() -> None:
