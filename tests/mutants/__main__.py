@@ -2,7 +2,8 @@
 
 The catalogue is tests/mutants/. ONLY=name[,name...] or ONLY=area picks some; SEEDS=1000 says how
 many seeds may be needed. Results are kept in build/mutants/results.json, so that a run which was
-stopped goes on where it was. The last line is JSON; exits with 0 only if all were caught.
+stopped goes on where it was, and each mutant's seed in seeds.txt, so that every machine tries that
+one first. The last line is JSON; exits with 0 only if all were caught.
 """
 
 import concurrent.futures
@@ -21,10 +22,11 @@ import threading
 import time
 
 import mutants as catalogue
+from mutants.known_seeds import KnownSeeds
 from mutants.planting import BUILD, SIMULATE, UNIT_TESTS, Failure, Planter
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-WORK = ROOT / "build" / "mutants"
+WORK = pathlib.Path(os.environ.get("REPORTS") or ROOT / "build" / "mutants").resolve()
 RESULTS = WORK / "results.json"
 JOBS = len(os.sched_getaffinity(0))
 # A sweep of fewer seeds need not have seen every situation (tests/simulation/sweep_summary.h).
@@ -93,8 +95,8 @@ def check_unchanged(program, *options):
 def judge_product(program, mutant, seeds, earlier):
     sweeps = [(world, 1, seeds) for world in mutant.worlds]
     # The seed that caught it in an earlier build often still does.
-    if earlier.get("world") in mutant.worlds and earlier["seed"] <= seeds:
-        sweeps.insert(0, (earlier["world"], earlier["seed"], 1))
+    if earlier and earlier.world in mutant.worlds and earlier.seed <= seeds:
+        sweeps.insert(0, (earlier.world, earlier.seed, 1))
     for world, first, count in sweeps:
         if found := first_failure(program, world, first, count):
             check_unchanged(SIMULATE, f"--world={world}", f"--first={found['seed']}", "--seeds=1")
@@ -145,11 +147,14 @@ def try_all(mutants, seeds):
     """Tries one mutant on each core. Yields (mutant, result, known)."""
     planter = Planter()
     results = Results(seeds)
+    known_seeds = KnownSeeds(ROOT / "tests" / "mutants" / "seeds.txt",
+                             {mutant.name for mutant in catalogue.all_mutants()}, WORK)
 
     def verdict(mutant):
-        earlier = results.known.get(mutant.name, {})
-        if earlier.get("key") == results.key(mutant):
-            return mutant, earlier, True
+        known = results.known.get(mutant.name, {})
+        if known.get("key") == results.key(mutant):
+            return mutant, known, True
+        earlier = known_seeds.get(mutant.name)
         link = functools.partial(planter.link, mutant, directory=WORK / mutant.name)
         start = time.monotonic()
         try:
@@ -160,6 +165,8 @@ def try_all(mutants, seeds):
             return mutant, {"caught_by": None, "why": str(failure), "seconds": 0}, False
         result["seconds"] = round(time.monotonic() - start)
         results.put(mutant, result)
+        if "world" in result:
+            known_seeds.put(mutant.name, result["world"], result["seed"])
         if result["caught_by"]:
             shutil.rmtree(WORK / mutant.name)
         return mutant, result, False
