@@ -59,8 +59,8 @@ def compile_server(source: pathlib.Path) -> pathlib.Path:
     """Compiling costs more than running, so this takes the faster compiler and no optimisation."""
     build = source / "build"
     subprocess.run(["cmake", "-S", source, "-B", build, "-G", "Ninja", "-DCMAKE_BUILD_TYPE=Quick",
-                    "-DCMAKE_CXX_COMPILER=clang++-16", "-DCMAKE_CXX_FLAGS_QUICK=-O0 -DNDEBUG -w",
-                    "-DCMAKE_DISABLE_PRECOMPILE_HEADERS=ON",
+                    "-DCMAKE_CXX_COMPILER=clang++-16",
+                    "-DCMAKE_CXX_FLAGS_QUICK=-O0 -DNDEBUG -w -pthread",
                     f"-DCMAKE_PROJECT_INCLUDE={HERE / 'unity.cmake'}"],
                    stdout=subprocess.DEVNULL, check=True)
     jobs = str(len(os.sched_getaffinity(0)))

@@ -14,6 +14,10 @@ set(apart_3 listing_commands string_commands)
 set(apart_4 hash_commands server_commands)
 set(apart_5 transaction_commands)
 
+if(PROJECT_VERSION VERSION_LESS 0.4)
+  set(CMAKE_DISABLE_PRECOMPILE_HEADERS ON)
+endif()
+
 function(group_sources target)
   get_target_property(sources ${target} SOURCES)
   get_target_property(folder ${target} SOURCE_DIR)
@@ -37,6 +41,30 @@ function(group_sources target)
   set_target_properties(${target} PROPERTIES UNITY_BUILD ON UNITY_BUILD_MODE GROUP)
 endfunction()
 
+# Later releases have groups of their own, and half of their time goes into the libraries' headers.
+function(share_headers target)
+  if(NOT TARGET shared_headers)
+    file(CONFIGURE OUTPUT shared_headers.cc CONTENT "")
+    add_library(shared_headers STATIC ${CMAKE_BINARY_DIR}/shared_headers.cc)
+    target_precompile_headers(shared_headers PRIVATE
+      <chrono> <deque> <functional> <map> <optional> <set> <span> <sstream> <variant>
+      <absl/container/btree_map.h> <absl/container/flat_hash_map.h>
+      <absl/functional/any_invocable.h> <absl/status/statusor.h> <absl/strings/str_format.h>
+      <google/protobuf/message.h> <grpcpp/grpcpp.h> <grpcpp/impl/codegen/proto_utils.h>)
+  endif()
+  # The header is valid only for the default visibility.
+  get_target_property(visibility ${target} CXX_VISIBILITY_PRESET)
+  if(NOT visibility)
+    target_precompile_headers(${target} REUSE_FROM shared_headers)
+  endif()
+  # The release's own launcher would take the header of another checkout from the cache.
+  if(FLOTILLA_CCACHE)
+    set(launcher ${CMAKE_CURRENT_FUNCTION_LIST_DIR}/../../../cmake/cached-compile)
+    set_target_properties(shared_headers ${target} PROPERTIES
+      CXX_COMPILER_LAUNCHER "${launcher};${PROJECT_SOURCE_DIR};${FLOTILLA_CCACHE}")
+  endif()
+endfunction()
+
 function(group_libraries)
   foreach(folder IN ITEMS base raft storage sharding kv proto node server client)
     get_directory_property(targets DIRECTORY ${folder} BUILDSYSTEM_TARGETS)
@@ -44,6 +72,8 @@ function(group_libraries)
       get_target_property(type ${target} TYPE)
       if(NOT type STREQUAL STATIC_LIBRARY)
         continue()
+      elseif(PROJECT_VERSION VERSION_GREATER_EQUAL 0.4)
+        share_headers(${target})
       elseif(folder STREQUAL proto)
         # All sources that protoc generates have the same local names. The release asks for -O1.
         target_compile_options(${target} PRIVATE -O0)
