@@ -7,7 +7,7 @@ up:                 ## start a local cluster of three nodes in the background
 down:               ## stop that cluster
 build:              ## build the release binaries into build/release
 test:               ## unit, simulator and integration tests, and a short chaos run (ONLY=redis)
-release-check:      ## every check, which takes hours; it resumes (ONLY=fuzz,mutants)
+release-check:      ## every check, in stages of two hours (STAGE=n, ONLY=fuzz,mutants, AGAIN=1)
 
 ## More demos
 reshard-demo:       ## nodes come, go and die, shards split and move, all under load (SIZE_MB=300)
@@ -22,9 +22,9 @@ console-pictures:   ## retake the pictures of docs/console.md
 clean:              ## remove what the build made
 
 ## More tests
-test-all:           ## make test (AFTER_TEST=1: not), then ASan, lint, drills and outside projects
+test-all:           ## the thorough suite (AFTER_TEST=1: not), ASan, lint, drills and consumers
 test-asan:          ## the tests under AddressSanitizer and UndefinedBehaviorSanitizer
-test-tsan:          ## the tests under ThreadSanitizer
+test-tsan:          ## the unit tests under ThreadSanitizer
 docs-test:          ## run the commands of the manual and compare their output (PAGES=a.md)
 fuzz:               ## feed the parsers with mutated inputs (ROUNDS=200000, SEED=n, ONLY=name)
 

@@ -17,8 +17,8 @@ from tests.suite.counts import Counts
 from tests.suite.job import Job, Outcome
 from tests.suite.scheduler import Scheduler
 
-SUITES = {"test": Catalogue.test, "rest": Catalogue.rest, "asan": Catalogue.asan,
-          "tsan": Catalogue.tsan, "ci": Catalogue.ci}
+SUITES = {"test": Catalogue.test, "thorough": Catalogue.thorough, "rest": Catalogue.rest,
+          "asan": Catalogue.asan, "tsan": Catalogue.tsan, "ci": Catalogue.ci}
 
 
 def select(jobs: Sequence[Job], texts: Sequence[str]) -> list[Job]:
@@ -57,7 +57,8 @@ def main() -> int:
         signal.signal(number, lambda received, _: sys.exit(128 + received))
 
     with tempfile.TemporaryDirectory(prefix="flotilla-suite.") as scratch:
-        catalogue = Catalogue(pathlib.Path(scratch), os.environ.get("FLOTILLA_SIM_SEEDS"))
+        catalogue = Catalogue(pathlib.Path(scratch), os.environ.get("FLOTILLA_SIM_SEEDS"),
+                              is_picked=bool(os.environ.get("ONLY")))
         jobs = list(dict.fromkeys(job for suite in suites for job in SUITES[suite](catalogue)))
         jobs = select(jobs, os.environ.get("ONLY", "").split(","))
         if not jobs:

@@ -27,6 +27,12 @@ TIMED = ("test_any_node.py", "test_failover.py")
 LABELS = ("unit", "grpc", "simulation")
 # The simulator's seeds are fixed, so that a result is about the tree and not about luck.
 SEEDS = {"release": 1000, "asan": 100, "asan-ci": 40, "tsan": 20}
+# make test takes fewer. The sweeps then do not require that every rare situation has come up.
+FEW_SEEDS = 160
+# It also leaves these to CI, as well as what needs Go.
+NOT_IN_MAKE_TEST = tuple(ROOT / "tests" / path for path in (
+    "integration/http/test_console.py", "integration/migration", "integration/operations",
+    "integration/python_client", "integration/releases", "bench", "chaos"))
 # These sanitizers slow the larger binaries down too much for one job.
 SHARDS = {"asan": 4, "tsan": 8}
 ASAN_OPTIONS = "detect_stack_use_after_return=1:strict_string_checks=1"
@@ -84,9 +90,10 @@ def integration(file: pathlib.Path, built: Job) -> Job:
                needs=[built], seconds_max=INTEGRATION_SECONDS_MAX)
 
 
-def python_tests(built: Job) -> Iterator[Job]:
+def python_tests(built: Job, left_out: Sequence[pathlib.Path]) -> Iterator[Job]:
     folders = {file.relative_to(ROOT).parts[1] for file in (ROOT / "tests").rglob("*_test.py")}
-    for folder in sorted(folders - {INTEGRATION.name}):
+    folders -= {path.name for path in [INTEGRATION, *left_out] if path.parent == ROOT / "tests"}
+    for folder in sorted(folders):
         yield Job("python", f"tests/{folder}/**/*_test.py",
                   [*PYTEST, "-o", "python_files=*_test.py", f"tests/{folder}"], Result.JUNIT,
                   needs=[built], seconds_max=TESTS_SECONDS_MAX[Lane.FOREGROUND])
@@ -97,6 +104,8 @@ class Catalogue:
     scratch: pathlib.Path
     # Overrides the number of seeds of each world.
     seeds: str | None
+    # Whether the user picks jobs by name, and so may pick those that make test leaves to CI.
+    is_picked: bool = False
 
     def __post_init__(self) -> None:
         # The programs come first, so that the integration tests run while the rest compiles.
@@ -104,13 +113,27 @@ class Catalogue:
         self.everything = build("release", "the tests", "all", needs=[self.programs])
 
     def test(self) -> list[Job]:
-        """What runs on the release build alone."""
+        return self.on_release_build(self.seeds or str(FEW_SEEDS), self.is_picked)
+
+    def thorough(self) -> list[Job]:
+        return self.on_release_build(self.seeds, is_whole=True)
+
+    def go(self) -> list[Job]:
+        """With an empty cache, compiling gRPC and staticcheck takes five minutes of CPU."""
+        check = Job("style", "scripts/go-client check", ["scripts/go-client", "check"],
+                    Result.ONE_TEST, seconds_max=DRILL_SECONDS_MAX, may_skip=True)
+        # The check fills Go's build cache.
+        return [check, *(dataclasses.replace(integration(file, self.programs),
+                                             needs=[self.programs, check]) for file in NEED_GO)]
+
+    def on_release_build(self, seeds: str | None, is_whole: bool) -> list[Job]:
+        left_out = () if is_whole else NOT_IN_MAKE_TEST
+        binaries = {binary: label for binary, label in gtest_binaries("release", LABELS).items()
+                    if is_whole or binary.name != "scenarios_test"}
         chaos = Job("chaos", "make chaos", ["scripts/run", "chaos"], Result.ONE_TEST,
                     needs=[self.everything], seconds_max=DRILL_SECONDS_MAX, may_skip=True,
                     environment={"MINUTES": "0.7", "SEED": "1", "REPORTS": str(self.scratch),
                                  "FAULTS": "kill: leader,partition: leader,pause,transfer"})
-        go_check = Job("style", "scripts/go-client check", ["scripts/go-client", "check"],
-                       Result.ONE_TEST, seconds_max=DRILL_SECONDS_MAX, may_skip=True)
         # A larger file tends to take longer, and should not be the last to start. A job has its
         # lane to itself only if it starts before the others.
         files = sorted(INTEGRATION.rglob("test_*.py"),
@@ -120,15 +143,13 @@ class Catalogue:
             Job("style", "tests/tidy", [*PYTHON, "tests/tidy/run_tidy.py"], Result.LAST_LINE),
             Job("style", "flake8", ["flake8"], Result.ONE_TEST),
             Job("style", "mypy", ["mypy"], Result.ONE_TEST),
-            go_check,
-            *(integration(file, self.programs) for file in files if file != FETCH_CONTENT),
-            # The check fills Go's build cache.
-            *(dataclasses.replace(integration(file, self.programs), needs=[self.programs, go_check])
-              for file in NEED_GO),
+            *(self.go() if is_whole else ()),
+            *(integration(file, self.programs) for file in files
+              if not any(map(file.is_relative_to, [FETCH_CONTENT, *left_out]))),
             Job("docs", "make docs-test", ["scripts/run", "docs-test"], Result.ONE_TEST,
                 needs=[self.everything], seconds_max=INTEGRATION_SECONDS_MAX, may_skip=True),
-            chaos, *python_tests(self.everything),
-            *gtests("release", gtest_binaries("release", LABELS), self.everything, self.seeds, {}),
+            chaos, *python_tests(self.everything, left_out),
+            *gtests("release", binaries, self.everything, seeds, {}),
         ]
 
     def sanitized(self, preset: str, *labels: str, omitted: Sequence[str] = (),
@@ -142,8 +163,9 @@ class Catalogue:
         return self.sanitized("asan", *LABELS)
 
     def tsan(self) -> list[Job]:
-        # gRPC is not built with the sanitizer, which would see none of its synchronisation.
-        return self.sanitized("tsan", "unit", "simulation")
+        # gRPC is not built with the sanitizer, which would see none of its synchronisation. The
+        # simulator has only one thread.
+        return self.sanitized("tsan", "unit")
 
     def drill(self, name: str, *needs: Job) -> Job:
         # The figures are left out, because they need a quiet machine.
@@ -160,10 +182,10 @@ class Catalogue:
 
     def ci(self) -> list[Job]:
         asan = self.sanitized("asan-ci", *LABELS, omitted=NOT_IN_ASAN_CI, variables=ASAN_CI_OPTIONS)
-        return self.test() + self.upgrade_asan_and_lint(asan)
+        return self.thorough() + self.upgrade_asan_and_lint(asan)
 
     def rest(self) -> list[Job]:
-        """What make test-all adds to make test. Each job also needs a part in release_check.py."""
+        """What make test-all adds to `thorough`. Each job needs a part in release_check.py."""
         return [
             self.programs, self.everything,
             *map(self.drill, ["security-test", "backup-test", "redis-apps-test"]),
