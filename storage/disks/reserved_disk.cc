@@ -10,10 +10,10 @@ namespace {
 
 // Retries are bounded: others may take the released space first, or the error may have another
 // cause.
-constexpr int kTries = 5;
-constexpr uint64_t kBlockBytes = 4096;
+constexpr int kReleaseTries = 5;
+constexpr uint64_t kDiskBlockBytes = 4096;
 // A name, a directory, a few blocks of the file system's own.
-constexpr uint64_t kNameBytes = kBlockBytes;
+constexpr uint64_t kNameBytes = kDiskBlockBytes;
 // With less free space than this, an error may be due to a full disk.
 constexpr uint64_t kLittleBytes = 1 << 20;
 
@@ -21,8 +21,8 @@ constexpr uint64_t kLittleBytes = 1 << 20;
 // at the write's own size, because others may take any surplus. It then grows, because a file
 // system's overhead, and how much a truncation frees, are unpredictable.
 constexpr uint64_t PieceFor(uint64_t bytes, int i) {
-  const uint64_t blocks = (bytes + kBlockBytes - 1) / kBlockBytes * kBlockBytes;
-  return i == 0 ? blocks : blocks + (uint64_t{16} << (2 * i)) * kBlockBytes;
+  const uint64_t blocks = (bytes + kDiskBlockBytes - 1) / kDiskBlockBytes * kDiskBlockBytes;
+  return i == 0 ? blocks : blocks + (uint64_t{16} << (2 * i)) * kDiskBlockBytes;
 }
 
 const absl::Status& StatusOf(const absl::Status& status) { return status; }
@@ -40,7 +40,7 @@ auto ReservedDisk::WithSpace(uint64_t bytes, uint64_t leave, Write write) {
   if (!absl::IsResourceExhausted(StatusOf(result))) return result;
   MutexLock lock(mu_);
   const uint64_t before = FreeNow();
-  for (int i = 0; i < kTries && absl::IsResourceExhausted(StatusOf(result)); ++i) {
+  for (int i = 0; i < kReleaseTries && absl::IsResourceExhausted(StatusOf(result)); ++i) {
     if (!GiveUp(PieceFor(bytes, i), leave)) break;
     result = write();
   }
@@ -135,7 +135,7 @@ void ReservedDisk::TakeBack(uint64_t before) {
   const uint64_t more = std::min(missing, now - std::min(now, before));
   // Try smaller sizes: others may have taken space first, and some file systems keep the last few
   // blocks for themselves.
-  for (uint64_t part = more; part >= kBlockBytes; part /= 2) {
+  for (uint64_t part = more; part >= kDiskBlockBytes; part /= 2) {
     const uint64_t wanted = bytes_ - missing + part;
     if (Size().value_or(wanted) >= wanted || SetSize(wanted).ok()) return;
   }

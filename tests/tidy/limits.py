@@ -28,6 +28,7 @@ FIXED = {
         kLargestPage kLeaseRowKeyBytes kLength kLengthEnd kLogBlockBytes kMaxListed kMaxSealedBytes
         kMaxTokenBytes kMicrosIn2005 kNanosPerSecond kOperationKinds kPeerChannelCount kPolynomial
         kReasonCount kSignatureBytes kSlotCount kStays kSystemKeyspace kTemporarySuffixBytes kUnit
+        kDiskBlockBytes
         kUserFollows kYearMs call_info.kLongest recovery_marks.kStep recovery_marks.kStepsMax
         secrets.kPasses session_merge.kAnswerBytesMax kMaxListedNodes kOpenCallBytes
         kParsedFieldBytes kTicketBytesMax kTicketParts kAllShards kDatabaseCount
@@ -62,7 +63,7 @@ FIXED = {
         kLeastShardsCounted kLongestChain kOthersBad kRefusedRoundsMax kRoundsBeforeBootstrapAlone
         kSlowSyncMin kTargetsForTakingTurns kTriesForView kWaitForMoreClocks
         log_segment_reader.kTries log_time_bound.kPeriod reserved_disk.kLittleBytes
-        reserved_disk.kTries""",
+        kReleaseTries""",
     "it only makes a thread sleep, and the simulator has none": """
         leveldb_env.kLongestPause leveldb_env.kStep""",
     "a cost, a weight or a ratio": """
