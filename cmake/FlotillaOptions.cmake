@@ -21,7 +21,9 @@ endif()
 include(GNUInstallDirs)
 set(CMAKE_INSTALL_RPATH "$ORIGIN/../${CMAKE_INSTALL_LIBDIR}")
 
-# -g1 keeps function names and lines for stack traces at a third of the object size of -g.
+# Debug information costs a tenth of the time, and the packages are stripped of it. RelWithDebInfo
+# gives the same code with line numbers: -g1 has those at a third of the object size of -g.
+set(CMAKE_CXX_FLAGS_RELEASE "-O2 -DNDEBUG")
 set(CMAKE_CXX_FLAGS_RELWITHDEBINFO "-O2 -g1 -DNDEBUG")
 set(CMAKE_CXX_FLAGS_DEBUG "-O0 -g1")
 set(CMAKE_CXX_FLAGS_SANITIZE "-O1 -g1 -fno-omit-frame-pointer")
@@ -29,7 +31,7 @@ set(CMAKE_CXX_FLAGS_SANITIZE "-O1 -g1 -fno-omit-frame-pointer")
 string(JOIN " " CMAKE_CXX_FLAGS_COVERAGE -O0 -fprofile-instr-generate -fcoverage-mapping
        -fcoverage-compilation-dir=. -mllvm -runtime-counter-relocation -Qunused-arguments)
 if(NOT CMAKE_BUILD_TYPE)
-  set(CMAKE_BUILD_TYPE RelWithDebInfo)
+  set(CMAKE_BUILD_TYPE Release)
 endif()
 
 # Warnings are errors only on the system of CI. Newer compilers and libraries bring new ones, which

@@ -118,7 +118,7 @@ endfunction()
 function(flotilla_optimize_less level)
   foreach(target IN LISTS ARGN)
     target_compile_options(${target} PRIVATE
-      "$<$<CONFIG:RelWithDebInfo,Release>:${level};-g0>" $<$<CONFIG:Sanitize>:-O0>)
+      $<$<CONFIG:RelWithDebInfo,Release>:${level}> $<$<CONFIG:Sanitize>:-O0>)
   endforeach()
 endfunction()
 

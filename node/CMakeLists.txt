@@ -270,3 +270,5 @@ flotilla_library(node_recovery
   DEPS
     flotilla::node
 )
+# It runs once, after a disaster, and mostly waits for the disk.
+flotilla_optimize_less(-O1 flotilla_node_recovery)

@@ -6,9 +6,6 @@ if(FLOTILLA_MOLD)
   string(APPEND CMAKE_CXX_LINK_EXECUTABLE " <OBJECTS>")
 endif()
 
-# Line numbers cost a tenth of the time. The builds for debugging and with sanitizers have them.
-add_compile_options($<$<CONFIG:RelWithDebInfo>:-g0>)
-
 # What every test binary links: its main, and the way to files of the source tree.
 # The definition is set on one file only, so that the tests' other objects are the same in every
 # work tree and the compiler cache can share them.
