@@ -58,7 +58,7 @@ STAGES: Sequence[Stage] = [
     {
         "test": Part(f"{AS_ROOT} scripts/test thorough", WHOLE_MANUAL),
         "consumers": Part("ONLY=outside scripts/run test-all"),
-        **targets("demo bank-demo coordination-demo reshard-demo upgrade-test sim-large"),
+        **targets("demo bank-demo coordination-demo reshard-demo upgrade-test"),
         **targets("sim", "FIRST=$FRESH SEEDS=2500"),
         "sim-focused": Part(f"for world in {FOCUSED_WORLDS}; do "
                             "WORLD=$world FIRST=$FRESH SEEDS=360 scripts/sim || exit; done"),
@@ -86,7 +86,7 @@ STAGES: Sequence[Stage] = [
         **targets("compose-test", pages=["docs/docker.md"]),
         **targets("kubernetes-test", pages=["docs/kubernetes.md"]),
         **targets("recovery", AS_ROOT),
-        **targets("bench-smoke scale-test"),
+        **targets("bench-smoke scale-test sim-large"),
     },
     {
         "soak-control": Part("CONTROL=1 scripts/run soak"),
