@@ -96,7 +96,8 @@ class HealthCheck {
     health_.warnings.push_back({std::move(kind), std::move(text), {}, node_id});
   }
   void AddOfShard(uint64_t shard, std::string kind, uint64_t node_id, std::string text) {
-    of_shards_[{std::move(kind), node_id, std::move(text)}].push_back(shard);
+    std::vector<uint64_t>& shards = of_shards_[{std::move(kind), node_id, std::move(text)}];
+    if (std::ranges::count(shards, shard) == 0) shards.push_back(shard);
   }
 
   void AddSilence() {
@@ -366,6 +367,7 @@ class HealthCheck {
     }
     ExamineDisk(status);
     ExamineCertificate(status);
+    ExamineKept(status);
     for (const ReplicaStatus& replica : status.replicas) ExamineRows(replica, node.node_id);
     if (status.directory.replica.has_value()) ExamineRows(*status.directory.replica, node.node_id);
     for (const NameFailure& failure : status.unresolved_names) {
@@ -381,11 +383,37 @@ class HealthCheck {
                  "keys are refused until the restore has finished; if it was interrupted, run "
                  "flotilla backup restore again");
     }
+    if (replica.contradicted_by_node_id != 0) {
+      Tolerate(0);
+      const auto [first, second] = std::minmax(node_id, replica.contradicted_by_node_id);
+      AddOfShard(replica.shard_id, "replicas_contradict", first,
+                 "acknowledged writes may be missing, because " + NameOf(first) + " and " +
+                     NameOf(second) +
+                     " have committed different entries; start all nodes, and see "
+                     "docs/kept-replicas.md");
+    }
     if (!replica.divergent) return;
     // Any replica may be the last one that has the correct rows.
     Tolerate(0);
     AddOfShard(replica.shard_id, "shard_divergent", node_id,
                "the replicas differ; see replica_diverged in the log of " + NameOf(node_id));
+  }
+
+  void ExamineKept(const NodeStatus& status) {
+    for (const KeptReplica& kept : status.kept_replicas) {
+      const std::string text =
+          ShardsInWords({kept.shard_id}) + ": " +
+          (kept.contradicted ? "acknowledged writes may be missing; " + NameOf(status.node_id) +
+                                   " keeps a replica that has them"
+                             : NameOf(status.node_id) + " keeps a replica that a scrub outvoted") +
+          "; on that node, run flotilla kept diff " + kept.path +
+          ", and then restore or discard it (docs/kept-replicas.md)";
+      (kept.contradicted ? health_.problems : health_.warnings)
+          .push_back({kept.contradicted ? "writes_may_be_missing" : "replica_kept",
+                      text,
+                      {kept.shard_id},
+                      status.node_id});
+    }
   }
 
   void ExamineDisk(const NodeStatus& status) {

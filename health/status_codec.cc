@@ -64,6 +64,7 @@ ReplicaStatus Decode(const v1::ReplicaStatus& message) {
   }
   replica.failure = message.failure();
   replica.divergent = message.divergent();
+  replica.contradicted_by_node_id = message.contradicted_by_node_id();
   replica.restoring = message.restoring();
   replica.txn_locks = message.txn_locks();
   replica.txn_records = message.txn_records();
@@ -171,6 +172,9 @@ NodeStatus DecodeNodeStatus(const v1::GetClusterStatusResponse& response) {
   status.went_back_in_time = response.went_back_in_time();
   status.disk_hung = response.disk_hung();
   status.disk_slow = response.disk_slow();
+  for (const v1::KeptReplica& kept : response.kept_replicas()) {
+    status.kept_replicas.push_back({kept.shard_id(), kept.path(), kept.contradicted()});
+  }
   status.version = response.server_version();
   status.log_bytes = response.log_bytes();
   for (const v1::Node& node : response.nodes()) {

@@ -13,6 +13,7 @@ flotilla_library(node
     node_peers.cc
     peer_table.cc
     replica_table.cc
+    replica_table_kept.cc
     replica_table_members.cc
     request_router.cc
     rollback_watch.cc
@@ -27,6 +28,7 @@ flotilla_library(node
     peer/copy_history.cc
     peer/metadata_messages.cc
     peer/envelope.cc
+    peer/log_history.cc
     peer/outbox.cc
     peer/peer_clocks.cc
     peer/relaying_transport.cc
@@ -49,6 +51,7 @@ flotilla_library(node
     replica/log/backup_readers.cc
     replica/log/log_trimmer.cc
     replica/log/memtable_budget.cc
+    replica/members/history_check.cc
     replica/members/repairs.cc
     replica/members/replica_membership.cc
     replica/serving/load_meter.cc
@@ -63,6 +66,7 @@ flotilla_library(node
     replica/snapshots/snapshot_sender.cc
     replica/split/child_preparation.cc
     replica/split/shard_splitter.cc
+    replica/start/replica_keeping.cc
     replica/start/replica_reopen.cc
     replica/start/replica_start.cc
     requests/divided_get.cc
@@ -144,6 +148,7 @@ flotilla_library(node
     peer/metadata_messages.h
     peer/envelope.h
     peer/load_sample.h
+    peer/log_history.h
     peer/outbox.h
     peer/peer_clocks.h
     peer/relaying_transport.h
@@ -168,6 +173,7 @@ flotilla_library(node
     replica/log/backup_readers.h
     replica/log/log_trimmer.h
     replica/log/memtable_budget.h
+    replica/members/history_check.h
     replica/members/repairs.h
     replica/members/replica_membership.h
     replica/serving/load_meter.h
@@ -185,6 +191,7 @@ flotilla_library(node
     replica/snapshots/snapshot_sender.h
     replica/split/child_preparation.h
     replica/split/shard_splitter.h
+    replica/start/replica_keeping.h
     replica/start/replica_reopen.h
     replica/start/replica_start.h
     requests/divided_get.h

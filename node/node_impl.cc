@@ -256,6 +256,7 @@ void NodeImpl::Tick() {
   metadata_->Tick();
   if (may_have_changed) AdoptSettings();
   replicas_->ReopenFailed();
+  replicas_->ContinueKeeping();
   if (may_have_changed) replicas_->KeepMemoryBudgets();
   was_ready_ = was_ready_ || Ready();
   disk_->CheckSpaceWhenDue();
@@ -430,6 +431,7 @@ NodeStatus NodeImpl::Status() const {
   status.log = log_->Status();
   status.log.disk_full = context_->LacksSpace();
   status.disk = state_.disk_health.status();
+  status.kept = replicas_->kept();
   return status;
 }
 

@@ -220,6 +220,8 @@ void NodeImpl::Deliver(NodeId from, PeerItem item) {
     replicas_->OnMembershipQuestion(from, *question);
   } else if (auto* answered_membership = std::get_if<MembershipAnswer>(&item)) {
     replicas_->OnMembershipAnswer(*answered_membership);
+  } else if (auto* history = std::get_if<HistoryReport>(&item)) {
+    if (Replica* replica = addressee_of(*history)) replica->history_check().OnReport(*history);
   } else if (auto* flush = std::get_if<SplitPreparationRequest>(&item)) {
     if (Replica* replica = addressee_of(*flush)) replica->splitter().OnPreparationRequest(*flush);
   } else if (auto* flushed = std::get_if<SplitPreparationAnswer>(&item)) {

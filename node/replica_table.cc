@@ -26,8 +26,12 @@ void ReplicaTable::Open(const storage::Recovery& recovery) {
     lowest_allowed_[tombstone.group] = tombstone.lowest_allowed;
   }
   std::vector<std::pair<ShardId, Generation>> live;
+  std::map<ShardId, std::vector<Generation>> spared;
   for (const storage::RecoveredGroup& group : recovery.groups) {
-    live.emplace_back(group.group, group.generation);
+    for (const Generation generation : spared[group.group] = GenerationsToSpare(group)) {
+      live.emplace_back(group.group, generation);
+      context_.next_generation = std::max(context_.next_generation, generation.next());
+    }
   }
   if (const absl::Status removed = context_.dir.RemoveUnnamedGenerations(live); !removed.ok()) {
     context_.env.logger.Warning("cleanup_failed",
@@ -40,14 +44,24 @@ void ReplicaTable::Open(const storage::Recovery& recovery) {
           "replica_failed",
           {{"shard", group.group}, {"error", std::string(StdView(start.status().message()))}});
       Failed(group.group, {.replica = group.replica,
-                           .generation = group.generation,
-                           .next_generation = {},
+                           .generations = spared[group.group],
                            .why = start.status(),
                            .retry_at = {}});
       continue;
     }
     Run(*std::move(start));
   }
+  FindKept();
+}
+
+// A directory that the log does not name has never held acknowledged writes, or has been replaced
+// by the named one. That is no proof if the log has lost records, or if the named one is missing.
+std::vector<Generation> ReplicaTable::GenerationsToSpare(
+    const storage::RecoveredGroup& group) const {
+  const std::vector<Generation> found = context_.dir.GenerationsOf(group.group);
+  const bool has_named = group.generation.is_none() || std::ranges::count(found, group.generation);
+  if ((has_named && !group.suspect) || found.empty()) return {group.generation};
+  return found;
 }
 
 void ReplicaTable::Run(ReplicaStart start) {
@@ -103,14 +117,15 @@ void ReplicaTable::Found(const sharding::ShardDescriptor& shard) {
 // Begins an empty replica, which replaces a failed one if there is one.
 void ReplicaTable::CreateEmpty(ShardId shard, ReplicaId replica) {
   if (!starting_.emplace(shard, nullptr).second) return;
-  CreateEmptyReplica(
-      shard, replica, context_, lifetime_.Guard([this, shard](absl::StatusOr<ReplicaStart> start) {
-        starting_.erase(shard);
-        if (const auto failed = failed_.extract(shard); !failed.empty()) {
-          RemoveStates(shard, {failed.mapped().generation, failed.mapped().next_generation});
-        }
-        if (start.ok()) Run(*std::move(start));
-      }));
+  FLOTILLA_CHECK(!keeping_.contains(shard));
+  CreateEmptyReplica(shard, replica, context_,
+                     lifetime_.Guard([this, shard](absl::StatusOr<ReplicaStart> start) {
+                       starting_.erase(shard);
+                       if (const auto failed = failed_.extract(shard); !failed.empty()) {
+                         RemoveStates(shard, failed.mapped().generations);
+                       }
+                       if (start.ok()) Run(*std::move(start));
+                     }));
 }
 
 void ReplicaTable::RunChild(ReplicaStart start, ShardId parent, bool campaign) {
@@ -134,18 +149,23 @@ void ReplicaTable::RunChild(ReplicaStart start, ShardId parent, bool campaign) {
 void ReplicaTable::OnFailed(ShardId shard, ReplicaId replica) {
   const auto it = running_.find(shard);
   if (it == running_.end() || it->second->self().replica != replica) return;
-  const absl::Status& why = it->second->failure();
+  if (const auto cause = it->second->KeepCause()) return Keep(shard, *cause, /*is_removed=*/false);
+  const absl::Status why = it->second->failure();
   if (!IsTransient(why)) return;
-  FailedReplica failed{.replica = replica,
-                       .generation = it->second->installer().generation(),
-                       .next_generation = it->second->installer().next_generation(),
-                       .why = why,
-                       .retry_at = {}};
-  by_shard_.erase(shard);
-  running_.erase(it);
   // The engine spaces out the jobs that run out of space, and reads must not wait for that.
   if (context_.LacksSpace()) reopen_backoffs_.erase(shard);
-  Failed(shard, std::move(failed));
+  StopRunning(shard, why);
+}
+
+std::shared_ptr<Replica> ReplicaTable::StopRunning(ShardId shard, const absl::Status& why) {
+  std::shared_ptr<Replica> replica = std::move(running_.extract(shard).mapped());
+  by_shard_.erase(shard);
+  Failed(shard, {.replica = replica->self().replica,
+                 .generations = {replica->installer().generation(),
+                                 replica->installer().next_generation()},
+                 .why = why,
+                 .retry_at = {}});
+  return replica;
 }
 
 void ReplicaTable::Failed(ShardId shard, FailedReplica failed) {
@@ -182,6 +202,7 @@ void ReplicaTable::ReopenFailed() {
 }
 
 void ReplicaTable::Remove(ShardId shard, ReplicaId replica) {
+  if (keeping_.contains(shard)) return;
   const auto running = running_.find(shard);
   const auto failed = failed_.find(shard);
   std::shared_ptr<Replica> removed;
@@ -198,12 +219,19 @@ void ReplicaTable::Remove(ShardId shard, ReplicaId replica) {
       // It was being opened again.
       starting_.erase(starting);
     }
-    generations = {failed->second.generation, failed->second.next_generation};
+    generations = failed->second.generations;
     failed_.erase(failed);
   } else {
     return;
   }
   context_.env.logger.Info("replica_removed", {{"shard", shard}, {"replica", replica}});
+  WriteTombstone(shard, replica, generations);
+  // The answers come last, because each may bring the next request.
+  if (removed != nullptr) removed->FailAll(port_.elsewhere(shard));
+}
+
+void ReplicaTable::WriteTombstone(ShardId shard, ReplicaId replica,
+                                  const std::vector<Generation>& generations) {
   const ReplicaId lowest(replica.value() + 1);
   lowest_allowed_[shard] = lowest;
   // Its state goes only after the tombstone is durable: until then a restart would still run it.
@@ -211,24 +239,27 @@ void ReplicaTable::Remove(ShardId shard, ReplicaId replica) {
   context_.log.Enqueue(
       shard, storage::TombstoneRecord{.lowest_allowed = lowest},
       lifetime_.Guard([this, shard, generations] { RemoveStates(shard, generations); }));
-  // The answers come last, because each may bring the next request.
-  if (removed != nullptr) removed->FailAll(port_.elsewhere(shard));
   context_.host.ScheduleTurn();
 }
 
 void ReplicaTable::RemoveStates(ShardId shard, const std::vector<Generation>& generations) {
+  const std::optional<storage::RecalledGroup> named = context_.log.Recall(shard);
   for (const Generation generation : generations) {
-    if (!generation.is_none()) {
-      context_.retired.RemoveDir(context_.dir.GenerationPath(shard, generation));
-    }
+    if (generation.is_none()) continue;
+    FLOTILLA_CHECK(!named.has_value() || named->group.generation != generation);
+    context_.retired.RemoveDir(context_.dir.GenerationPath(shard, generation));
   }
 }
 
 void ReplicaTable::Close(const Error& error) {
-  for (const auto& [shard, replica] : running_) replica->FailAll(error);
+  for (const auto& [shard, replica] : running_) {
+    replica->SaveCommit();
+    replica->FailAll(error);
+  }
   by_shard_.clear();
   running_.clear();
   starting_.clear();
+  keeping_.clear();
 }
 
 void ReplicaTable::KeepMemoryBudgets() {
@@ -349,6 +380,12 @@ bool ReplicaTable::Knows(ShardId shard) const {
 
 bool ReplicaTable::IsSettled(ShardId shard, ReplicaId replica) const {
   return running_.contains(shard) || failed_.contains(shard) || WasRemoved(shard, replica);
+}
+
+bool ReplicaTable::Holds(ShardId shard, ReplicaId replica) const {
+  if (const Replica* const running = Find(shard)) return running->self().replica == replica;
+  const auto failed = failed_.find(shard);
+  return failed != failed_.end() && failed->second.replica == replica;
 }
 
 bool ReplicaTable::WasRemoved(ShardId shard, ReplicaId replica) const {

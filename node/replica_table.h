@@ -7,6 +7,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <vector>
 
 #include "absl/container/flat_hash_map.h"
@@ -21,9 +22,8 @@ class ReplicaTable {
  public:
   struct FailedReplica {
     ReplicaId replica;
-    Generation generation;
-    // Names the directory of a snapshot that it was installing, if any.
-    Generation next_generation;
+    // Of its state, and of any other directory that the log may name or have named.
+    std::vector<Generation> generations;
     absl::Status why;
     // If IsTransient(why), the replica is opened again from this time on.
     MonoTime retry_at;
@@ -49,7 +49,8 @@ class ReplicaTable {
   void FoundMissing();
   // See ReplicaHost::RunChild.
   void RunChild(ReplicaStart start, ShardId parent, bool campaign);
-  // Drops a replica that its group has removed for good.
+  // Drops a replica that its group has removed for good. The group must have all that the replica
+  // has committed: either the replica has applied its own removal, or MayDelete has agreed.
   void Remove(ShardId shard, ReplicaId replica);
   void OnFailed(ShardId shard, ReplicaId replica);
   // Opens the failed replicas again whose time has come.
@@ -62,6 +63,11 @@ class ReplicaTable {
   void OnMembershipQuestion(NodeId from, const MembershipQuestion& question);
   void OnMembershipAnswer(const MembershipAnswer& answer);
   void AskAboutReplicas();
+
+  // Moves replicas to the directory kept/, and notices when an operator has discarded one
+  // (replica_table_kept.cc).
+  void ContinueKeeping();
+  const std::vector<storage::KeptReplica>& kept() const { return kept_; }
 
   void ShrinkLogOf(ShardId shard);
   void SaveLogSpace();
@@ -82,10 +88,20 @@ class ReplicaTable {
   bool IsSettled(ShardId shard, ReplicaId replica) const;
 
  private:
+  struct PendingKeep {
+    storage::KeptDescription description;
+    std::shared_ptr<void> job{};
+    MonoTime retry_at{};
+  };
+
+  std::vector<Generation> GenerationsToSpare(const storage::RecoveredGroup& group) const;
   void Run(ReplicaStart start);
+  // Lists the running replica as failed. It closes when the result is released.
+  std::shared_ptr<Replica> StopRunning(ShardId shard, const absl::Status& why);
   void Found(const sharding::ShardDescriptor& shard);
   void CreateEmpty(ShardId shard, ReplicaId replica);
   void Failed(ShardId shard, FailedReplica failed);
+  void WriteTombstone(ShardId shard, ReplicaId replica, const std::vector<Generation>& generations);
   void RemoveStates(ShardId shard, const std::vector<Generation>& generations);
   // Whether the shard's replica has failed, be it closed or still running.
   bool HasFailed(ShardId shard) const;
@@ -94,6 +110,18 @@ class ReplicaTable {
   bool WasRemoved(ShardId shard, ReplicaId replica) const;
   bool MayBecome(ShardId shard, ReplicaId replica) const;
   bool IsAwaitedFromParent(const MembershipAnswer& answer) const;
+  bool Holds(ShardId shard, ReplicaId replica) const;
+  CommittedLog CommittedHere(ShardId shard) const;
+  // Whether the group has all that this node's replica has committed. If not, it begins to keep it.
+  bool MayDelete(const MembershipAnswer& answer);
+  void KeepChildrenThatGroupLacks(const MembershipAnswer& answer);
+  bool IsOfAnotherParent(const MembershipAnswer& answer) const;
+  void Keep(ShardId shard, storage::KeepCause cause, bool is_removed);
+  void OnKept(ShardId shard, const absl::StatusOr<std::optional<storage::KeptReplica>>& kept);
+  void RemoveKept(ShardId shard);
+  void FindKept();
+  void ListKept();
+  void OnKeptListed(absl::StatusOr<std::vector<storage::KeptReplica>> listed);
 
   ReplicaContext& context_;
   const PeerTable& peers_;
@@ -111,6 +139,12 @@ class ReplicaTable {
   // A replica is here until it runs. The value keeps its bootstrapping or reopening alive; it
   // is null for a replica that only waits for its log record.
   std::map<ShardId, std::shared_ptr<void>> starting_;
+  // These failed replicas are on their way to kept/. Nothing removes or replaces them meanwhile.
+  std::map<ShardId, PendingKeep> keeping_;
+  // What the directory had when it was last listed, and when to list it again.
+  std::vector<storage::KeptReplica> kept_;
+  std::optional<MonoTime> list_kept_at_;
+  uint64_t kept_listings_ = 0;  // counts those that have begun
   // The tombstones: a replica with a lower id may never run here again.
   std::map<ShardId, ReplicaId> lowest_allowed_;
   // The first replica of this process has had the data directory note that its log is in use.

@@ -68,15 +68,21 @@ void ReplicaTable::OnMembershipAnswer(const MembershipAnswer& answer) {
   const Replica* const running = Find(answer.group);
   const bool owes_child =
       running != nullptr && !running->HasFailed() && running->splitter().OwesChild();
-  if (owes_child) return;
+  if (owes_child || keeping_.contains(answer.group)) return;
   if (answer.incarnation.is_none()) {
-    Remove(answer.group, replica);
+    // The successor of a failed replica may be on its way to the log, after the same check.
+    const auto starting = starting_.find(answer.group);
+    const bool is_replaced = starting != starting_.end() && starting->second == nullptr;
+    if (Holds(answer.group, replica) && !is_replaced && MayDelete(answer)) {
+      Remove(answer.group, replica);
+    }
   } else if (answer.incarnation != context_.dir.identity().incarnation) {
     port_.fatal(absl::FailedPreconditionError(
         "node " + ToString(node) + " is a member of shard " + ToString(answer.group) +
         " with another data directory: mount that disk or correct --data-dir. If it is lost, add a "
         "node under a new node id"));
-  } else if (MayBecome(answer.group, replica) && !IsAwaitedFromParent(answer)) {
+  } else if (MayBecome(answer.group, replica) && !IsAwaitedFromParent(answer) &&
+             !IsOfAnotherParent(answer) && MayDelete(answer)) {
     // The group has removed the replica that runs, if one does, and added the node again.
     if (running != nullptr) Remove(answer.group, running->self().replica);
     CreateEmpty(answer.group, replica);
@@ -121,7 +127,8 @@ void ReplicaTable::AskAboutReplicas() {
     }
   };
   for (const auto& [shard, failed] : failed_) {
-    ask_about(shard, {context_.options.node, failed.replica}, failed.why);
+    if (!keeping_.contains(shard))
+      ask_about(shard, {context_.options.node, failed.replica}, failed.why);
   }
   for (const auto& [shard, replica] : running_) {
     if (replica->HasLeader()) continue;

@@ -123,6 +123,8 @@ struct Message {
   // A quorum is expected without this message, so the host may delay it briefly in order to send
   // several at once (decision 35). It is not encoded.
   bool may_wait = false;
+  // The sender leads, and has yet to learn how far the receiver's log matches. It is not encoded.
+  bool is_probe = false;
 };
 
 }  // namespace flotilla::raft

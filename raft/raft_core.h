@@ -146,6 +146,9 @@ struct Outputs {
   // Non-empty if a disk, here or on a peer, lost acknowledged entries; describes the evidence. The
   // host must stop this replica, which may return only empty and under a new id.
   std::string_view data_loss;
+  // With `data_loss`: two replicas have committed different entries, so this one may hold the last
+  // copy of some.
+  bool is_contradicted = false;
 
   bool empty() const;
 };

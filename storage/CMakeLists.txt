@@ -29,6 +29,7 @@ flotilla_library(storage
     leveldb/memtable.cc
     leveldb/open_files.cc
     leveldb/row_cache.cc
+    snapshot/kept_replica.cc
     snapshot/snapshot_cursor.cc
     snapshot/snapshot_files.cc
     snapshot/snapshot_manifest.cc
@@ -83,6 +84,7 @@ flotilla_library(storage
     leveldb/open_files.h
     leveldb/row_cache.h
     leveldb/skipped_rows.h
+    snapshot/kept_replica.h
     snapshot/snapshot_cursor.h
     snapshot/snapshot_files.h
     wal/log_batch_queue.h

@@ -153,7 +153,9 @@ void PrintStatusSummary(Context& context, const ClusterStatus& status) {
 std::vector<std::string> ProblemsOfAReadyCluster(const ClusterHealth& health) {
   std::vector<std::string> texts;
   for (const HealthProblem& problem : health.problems) {
-    const bool counts = problem.kind == "under_replicated" || problem.kind == "restore_unfinished";
+    const bool counts = problem.kind == "under_replicated" ||
+                        problem.kind == "restore_unfinished" ||
+                        problem.kind == "writes_may_be_missing";
     if (counts) texts.push_back(problem.text);
   }
   return texts;
@@ -191,6 +193,10 @@ json StatusJson(const NodeStatus& node) {
   object["disk_hung"] = node.disk_hung;
   object["disk_slow"] = node.disk_slow;
   object["went_back_in_time"] = node.went_back_in_time;
+  for (const KeptReplica& kept : node.kept_replicas) {
+    object["kept_replicas"].push_back(
+        {{"shard_id", kept.shard_id}, {"path", kept.path}, {"contradicted", kept.contradicted}});
+  }
   object["version"] = node.version;
   object["log_bytes"] = node.log_bytes;
   object["connected"] = node.connected;

@@ -18,6 +18,7 @@
 #include "sharding/cluster_settings.h"
 #include "sharding/node_record.h"
 #include "storage/log.h"
+#include "storage/snapshot/kept_replica.h"
 
 namespace flotilla::node {
 
@@ -69,6 +70,8 @@ struct ReplicaStatus {
   uint64_t lock_waiters = 0;
   bool is_held = false;  // for a snapshot read
   uint64_t pinned_views = 0;
+  // A member that has lately shown other committed entries than this replica has, or none.
+  NodeId contradicted_by;
 };
 // The metadata of nodes and shards, as this node knows it.
 struct MetadataStatus {
@@ -117,6 +120,7 @@ struct NodeStatus {
   MetadataStatus metadata;
   storage::LogStatus log;
   DiskStatus disk;
+  std::vector<storage::KeptReplica> kept;
 };
 
 }  // namespace flotilla::node

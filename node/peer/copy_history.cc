@@ -7,10 +7,11 @@ namespace flotilla::node {
 
 namespace {
 
-constexpr RecordFormat kCopyHistoryFormat{'e', 1, "descent"};
+constexpr RecordFormat kCopyHistoryFormat{'e', 2, "descent"};
 
 void CopyHistoryFields(auto& history, auto& codec) {
   codec(history.copied_at);
+  if (codec.Since(2)) return HistoryFields(history.ancestors, history.log, codec);
   AncestorsFields(history.ancestors, codec);
 }
 
@@ -23,9 +24,10 @@ Ancestors AncestorsOfCopy(ReplicaId source, Ancestors of_source) {
 }
 
 std::string EncodeCopyHistory(const CopyHistory& copy_history) {
-  if (!copy_history.ancestors.has_value()) return "";
-  return kCopyHistoryFormat.Write(
-      1, [&](FieldWriter& codec) { CopyHistoryFields(copy_history, codec); });
+  if (!copy_history.ancestors.has_value() && copy_history.log.empty()) return "";
+  return kCopyHistoryFormat.Write(copy_history.log.empty() ? 1 : 2, [&](FieldWriter& codec) {
+    CopyHistoryFields(copy_history, codec);
+  });
 }
 
 CopyHistory DecodeCopyHistory(std::string_view bytes, LogIndex log_begins) {

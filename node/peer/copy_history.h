@@ -11,6 +11,7 @@
 
 #include "base/ids.h"
 #include "base/limit.h"
+#include "node/peer/log_history.h"
 
 namespace flotilla::node {
 
@@ -27,6 +28,8 @@ struct CopyHistory {
   Ancestors ancestors{};
   // The replica has had its state since this index, or for longer.
   LogIndex copied_at{};
+  // Of the entries in its state and in its log.
+  LogHistory log{};
 
   // Of an initial node, and of a replica that has agreed with all others since it was copied.
   static CopyHistory Independent() { return {.ancestors = std::set<ReplicaId>()}; }
@@ -40,6 +43,13 @@ Ancestors AncestorsOfCopy(ReplicaId source, Ancestors of_source);
 void AncestorsFields(auto& ancestors, auto& codec) {
   codec.Implied(ancestors, true);
   codec.AtMost(kAncestorsMax, *ancestors);
+}
+
+// For a format that has a log's history, and ancestors that may be unknown.
+void HistoryFields(auto& ancestors, auto& log, auto& codec) {
+  codec.Flags(ancestors);
+  if (ancestors.has_value()) codec.AtMost(kAncestorsMax, *ancestors);
+  codec(log);
 }
 
 // For the log. An unknown copy history is empty.

@@ -159,7 +159,8 @@ std::optional<RelayHeader> RelayHeaderOf(std::string_view envelope) {
 }
 
 void EnvelopeWriter::Add(const PeerItem& item, MonoTime now) {
-  if (const auto* message = std::get_if<raft::Message>(&item)) {
+  // Packed messages come first, but a probe must stay behind its HistoryReport.
+  if (const auto* message = std::get_if<raft::Message>(&item); message && !message->is_probe) {
     if (const auto* heartbeat = std::get_if<raft::Heartbeat>(&message->body)) {
       PutPacked(heartbeat_bytes_, last_heartbeat_group_, *message, *heartbeat);
       ++heartbeats_;

@@ -21,6 +21,7 @@
 #include "node/api/request.h"
 #include "node/peer/broadcast_messages.h"
 #include "node/peer/copy_history.h"
+#include "node/peer/log_history.h"
 #include "node/peer/metadata_messages.h"
 #include "node/peer/peer_clocks.h"
 #include "node/peer/scrub_messages.h"
@@ -68,14 +69,20 @@ struct SnapshotOffer {
   std::string manifest;  // storage::EncodeSnapshotManifest
   ShardId group;
   Ancestors ancestors{};  // of the copy, the sender included
+  LogHistory history{};   // of the sender's log
 
   static constexpr uint8_t kPlain = 8;
   static constexpr uint8_t kWithAncestors = 30;
-  static constexpr uint8_t kTags[] = {kPlain, kWithAncestors};
-  uint8_t tag() const { return ancestors.has_value() ? kWithAncestors : kPlain; }
+  static constexpr uint8_t kWithHistory = 61;
+  static constexpr uint8_t kTags[] = {kPlain, kWithAncestors, kWithHistory};
+  uint8_t tag() const {
+    if (!history.empty()) return kWithHistory;
+    return ancestors.has_value() ? kWithAncestors : kPlain;
+  }
   static void Fields(auto& self, auto& codec) {
     codec(self.transfer, self.group, self.from, self.to, self.term, self.manifest);
     if (codec.Has(kWithAncestors)) AncestorsFields(self.ancestors, codec);
+    if (codec.Has(kWithHistory)) HistoryFields(self.ancestors, self.history, codec);
   }
 };
 struct SnapshotData {
@@ -135,13 +142,21 @@ struct MembershipAnswer {
   // The split that created the group, if any. A node whose replica of the parent has yet to reach
   // that split creates the member itself when it gets there.
   std::optional<kv::ShardOrigin> origin{};
+  // The sender's. The receiver compares it with a replica before it deletes that.
+  CommittedLog log{};
+  std::vector<kv::ShardOrigin> earlier_origins{};  // those of the parent
 
   static constexpr uint8_t kPlain = 13;
   static constexpr uint8_t kOfChild = 14;
-  static constexpr uint8_t kTags[] = {kPlain, kOfChild};
-  uint8_t tag() const { return origin.has_value() ? kOfChild : kPlain; }
+  static constexpr uint8_t kWithHistory = 62;
+  static constexpr uint8_t kTags[] = {kPlain, kOfChild, kWithHistory};
+  uint8_t tag() const {
+    if (!log.history.empty()) return kWithHistory;
+    return origin.has_value() ? kOfChild : kPlain;
+  }
   static void Fields(auto& self, auto& codec) {
     codec(self.group, self.member, self.incarnation);
+    if (codec.Has(kWithHistory)) return codec(self.origin, self.log, self.earlier_origins);
     codec.Implied(self.origin, codec.Has(kOfChild));
     if (self.origin.has_value()) codec(*self.origin);
   }
@@ -194,7 +209,7 @@ using PeerItem =
                  SnapshotOffer, SnapshotData, SnapshotAnswer, RepairRequest, MembershipQuestion,
                  MembershipAnswer, SplitPreparationRequest, SplitPreparationAnswer, MetadataReport,
                  MetadataUpdate, ShardOrder, DigestReport, ScrubVerdict, ClockQuestion, ClockAnswer,
-                 DiskReport, WriteLimit, Broadcast, BroadcastAnswer, ProgressReport>;
+                 DiskReport, WriteLimit, Broadcast, BroadcastAnswer, ProgressReport, HistoryReport>;
 
 // Collects items, and packs heartbeats and their replies, of which there is one per group,
 // together.

@@ -19,6 +19,9 @@ PeerChannel ChannelOf(const PeerItem& item) {
                         std::holds_alternative<raft::AppendResponse>(message->body);
     return append ? PeerChannel::kAppend : PeerChannel::kUrgent;
   }
+  if (const auto* report = std::get_if<HistoryReport>(&item)) {
+    return report->precedes_append ? PeerChannel::kAppend : PeerChannel::kUrgent;
+  }
   // Behind appends, a reading would be less exact.
   if (std::holds_alternative<ClockQuestion>(item) || std::holds_alternative<ClockAnswer>(item)) {
     return PeerChannel::kUrgent;

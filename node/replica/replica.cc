@@ -26,25 +26,15 @@ bool MayScrub(const ReplicaShared& shared) {
          !shared.context.LacksSpace();
 }
 
-void DiscardAsDivergent(ReplicaShared& shared) {
-  // A snapshot is about to replace the rows that were judged.
-  if (!shared.phase.is_running()) return;
-  // The replica must stay stopped after a restart, too.
-  shared.context.log.Enqueue(shared.shard, storage::SuspectRecord(), [] {});
-  shared.RequestTurn();
-  shared.fail(absl::DataLossError("its rows differ from the majority's; it must be replaced"));
-}
-
 void MakeIndependent(ReplicaShared& shared) {
   // A snapshot is about to replace the rows that were compared.
   if (!shared.phase.is_running()) return;
   shared.copy_history.ancestors.emplace();
-  shared.context.log.Enqueue(
-      shared.shard, storage::CopyHistoryRecord{EncodeCopyHistory(shared.copy_history)}, [] {});
-  shared.RequestTurn();
+  shared.SaveCopyHistory();
 }
 
-Scrubber::Port ScrubberPort(ReplicaShared& shared, ReplicaWrites& writes) {
+Scrubber::Port ScrubberPort(ReplicaShared& shared, ReplicaWrites& writes,
+                            std::function<void(bool)> discard) {
   ReplicaContext& context = shared.context;
   return {
       .options = context.options,
@@ -61,7 +51,7 @@ Scrubber::Port ScrubberPort(ReplicaShared& shared, ReplicaWrites& writes) {
             writes.RunCommand(std::move(page), shared.Alive(std::move(done)));
           },
       .send = [&context](NodeId to, const PeerItem& item) { context.Send(to, item); },
-      .discard = [&shared] { DiscardAsDivergent(shared); },
+      .discard = std::move(discard),
       .make_independent = [&shared] { MakeIndependent(shared); }};
 }
 
@@ -96,16 +86,20 @@ Replica::Replica(ReplicaStart start, ReplicaContext& context)
           }),
       trimmer_(shared_, sender_, start.raft.snapshot.index),
       splitter_(shared_, requests_.writes(), membership_, trimmer_),
-      scrubber_(shared_.shard, shared_.self, ScrubberPort(shared_, requests_.writes())),
-      installer_(shared_, requests_, membership_, trimmer_, splitter_, maintenance_,
-                 start.generation) {
+      scrubber_(
+          shared_.shard, shared_.self,
+          ScrubberPort(shared_, requests_.writes(), std::bind_front(&Replica::OnOutvoted, this))),
+      installer_(shared_, requests_, membership_, history_check_, trimmer_, splitter_, maintenance_,
+                 start.generation),
+      saved_commit_(shared_.core.commit()) {
   shared_.copy_history = std::move(start.copy_history);
+  shared_.commit_in_history = shared_.core.commit();
   if (HasState()) shared_.applied = shared_.applier.state();
   if (context.host.MustAbstain(shared_.shard)) Abstain();
 }
 
 void Replica::Receive(raft::Message message) {
-  if (!shared_.phase.is_running()) return;
+  if (!shared_.phase.is_running() || !history_check_.Admits(message)) return;
   const auto& body = message.body;
   const bool is_routine = std::holds_alternative<raft::Heartbeat>(body) ||
                           std::holds_alternative<raft::HeartbeatResponse>(body) ||
@@ -193,6 +187,9 @@ void Replica::Tick() {
   shared_.applier.views().DropUnused(shared_.Now());
   sender_.Tick(shared_.core.configuration());
   if (shared_.applier.waits_for_space()) shared_.applier.RetryApply();
+  // A busy shard saves it with each entry. This comes first, because a leader's tick causes
+  // outputs.
+  if (std::exchange(commit_at_tick_, shared_.core.commit()) == shared_.core.commit()) SaveCommit();
   if (!shared_.phase.holds_snapshot()) shared_.core.Tick();
   trimmer_.Tick();
   membership_.ContinueRepairs();
@@ -200,6 +197,18 @@ void Replica::Tick() {
   maintenance_.ProposeWhenDue(LeaderMaintenance::kTick);
   if (!shared_.phase.has_failed()) scrubber_.Tick();
   context_.host.RequestTurn(shared_.shard);
+}
+
+void Replica::SaveCommit() {
+  // With outputs pending, the log may lack the entries, the term or the vote.
+  if (shared_.core.commit() <= saved_commit_ || !shared_.phase.is_running() ||
+      shared_.core.HasOutputs() || context_.LacksSpace()) {
+    return;
+  }
+  const raft::RaftStatus status = shared_.core.Status();
+  saved_commit_ = status.commit;
+  const raft::HardState state{.term = status.term, .vote = status.vote, .commit = status.commit};
+  context_.log.Enqueue(shared_.shard, storage::AppendRecord{.hard_state = state}, [] {});
 }
 
 void Replica::Obey(const ShardOrder& order) {
@@ -273,9 +282,8 @@ bool Replica::TakeOutputs() {
          shared_.core.HasOutputs()) {
     raft::Outputs outputs = shared_.core.TakeOutputs();
     if (!outputs.data_loss.empty()) {
-      // A restart must not make it a voter again.
-      context_.log.Enqueue(shared_.shard, storage::SuspectRecord(), [] {});
-      Fail(absl::DataLossError(std::string(outputs.data_loss)));
+      outputs.is_contradicted ? FailAndKeep(storage::KeepCause::kContradicted, outputs.data_loss)
+                              : FailAsSuspect(outputs.data_loss);
       break;
     }
     has_news |= outputs.role_change || outputs.persist || !outputs.committed.empty() ||
@@ -306,8 +314,10 @@ void Replica::ApplyAndRead() {
 }
 
 void Replica::CarryOut(raft::Outputs outputs) {
+  if (outputs.persist.has_value()) history_check_.OnAppend(outputs.persist->entries);
+  shared_.commit_in_history = shared_.core.commit();
   if (outputs.role_change.has_value()) OnRoleChange(*outputs.role_change);
-  for (const raft::Message& message : outputs.messages) context_.outbox.Add(message);
+  for (const raft::Message& message : outputs.messages) history_check_.Send(message);
   if (outputs.persist.has_value()) Persist(*std::move(outputs.persist));
   if (!outputs.committed.empty()) {
     requests_.writes().MarkStage(Stage::kCommitted, outputs.committed.back().index);
@@ -326,6 +336,7 @@ void Replica::Persist(raft::PersistRequest request) {
   FLOTILLA_CHECK(!shared_.phase.is_installing());
   ++outstanding_persists_;
   requests_.writes().OnAppended(request.entries);
+  if (request.hard_state.has_value()) saved_commit_ = request.hard_state->commit;
   const LogIndex last = request.entries.empty() ? LogIndex() : request.entries.back().index;
   storage::AppendRecord record{.hard_state = request.hard_state,
                                .entries = std::move(request.entries),
@@ -337,7 +348,7 @@ void Replica::Persist(raft::PersistRequest request) {
         FLOTILLA_CHECK_GT(outstanding_persists_, size_t{0});
         --outstanding_persists_;
         context_.metrics.log_append.Observe(shared_.Now() - queued);
-        for (const raft::Message& message : messages) context_.outbox.Add(message);
+        for (const raft::Message& message : messages) history_check_.Send(message);
         shared_.core.AppendDone(ticket);
         if (!last.is_none()) requests_.writes().MarkStage(Stage::kDurable, last);
         shared_.RequestTurn();
@@ -461,6 +472,31 @@ void Replica::Fail(const absl::Status& why) {
   splitter_.DropDraft();
   FailAll(ReplicaFailed(why));
   context_.host.OnFailed(shared_.shard, shared_.self.replica);
+}
+
+// The node marks it as suspect once its state is safe, because that mark drops its entries.
+void Replica::FailAndKeep(storage::KeepCause cause, std::string_view why) {
+  keep_cause_ = cause;
+  Fail(absl::DataLossError(std::string(why)));
+}
+
+void Replica::FailAsSuspect(std::string_view why) {
+  // A restart must not make it a voter again.
+  context_.log.Enqueue(shared_.shard, storage::SuspectRecord(), [] {});
+  shared_.RequestTurn();
+  Fail(absl::DataLossError(std::string(why)));
+}
+
+void Replica::OnOutvoted(bool is_damaged) {
+  // A snapshot is about to replace the rows that were judged.
+  if (!shared_.phase.is_running()) return;
+  constexpr std::string_view kWhy = "its rows differ from the majority's; it must be replaced";
+  // Rows with sound checksums may be the right ones.
+  is_damaged ? FailAsSuspect(kWhy) : FailAndKeep(storage::KeepCause::kOutvoted, kWhy);
+}
+
+std::optional<storage::KeepCause> Replica::KeepCause() const {
+  return history_check_.was_ahead_of_leader() ? storage::KeepCause::kContradicted : keep_cause_;
 }
 
 void Replica::FailAll(const Error& error) {

@@ -5,10 +5,10 @@
 //                          |--messages--> outbox
 //                          '--committed--> applier --ApplyDone--> answers
 //
-// The replica delegates the rest to its parts: ReplicaRequests, ReplicaMembership, LogTrimmer,
-// ShardSplitter, LeaderMaintenance, Scrubber, SnapshotSender, SnapshotInstaller and BackupReaders.
-// ReplicaShared holds their common state, including the ReplicaPhase. They all reach the node
-// through ReplicaHost.
+// The replica delegates the rest to its parts: ReplicaRequests, ReplicaMembership, HistoryCheck,
+// LogTrimmer, ShardSplitter, LeaderMaintenance, Scrubber, SnapshotSender, SnapshotInstaller and
+// BackupReaders. ReplicaShared holds their common state, including the ReplicaPhase. They all reach
+// the node through ReplicaHost.
 //
 // ReplicaTable owns the replica, and calls it on the node's executor. After an error that it cannot
 // handle, the replica enters the failed phase and tells its host.
@@ -17,6 +17,7 @@
 
 #include <memory>
 #include <optional>
+#include <string_view>
 #include <vector>
 
 #include "node/api/status.h"
@@ -26,6 +27,7 @@
 #include "node/replica/leader_maintenance.h"
 #include "node/replica/log/backup_readers.h"
 #include "node/replica/log/log_trimmer.h"
+#include "node/replica/members/history_check.h"
 #include "node/replica/members/replica_membership.h"
 #include "node/replica/serving/replica_requests.h"
 #include "node/replica/shared/replica_shared.h"
@@ -46,6 +48,7 @@ class Replica {
   const ReplicaRequests& requests() const { return requests_; }
   ReplicaMembership& membership() { return membership_; }
   const ReplicaMembership& membership() const { return membership_; }
+  HistoryCheck& history_check() { return history_check_; }
   ShardSplitter& splitter() { return splitter_; }
   const ShardSplitter& splitter() const { return splitter_; }
   LeaderMaintenance& maintenance() { return maintenance_; }
@@ -80,6 +83,9 @@ class Replica {
   void ApplyAndRead();
   // Fails all requests that wait at this replica.
   void FailAll(const Error& error);
+  // Writes the commit index to the log, which otherwise gets it only with the next entries. It is
+  // the evidence, after a crash, that the last entries were acknowledged.
+  void SaveCommit();
 
   ShardId shard() const { return shared_.shard; }
   raft::Member self() const { return shared_.self; }
@@ -96,6 +102,10 @@ class Replica {
   bool HasFailed() const { return shared_.phase.has_failed(); }
   // OK unless the replica has failed.
   const absl::Status& failure() const { return shared_.phase.failure(); }
+  const std::vector<kv::ShardOrigin>& origins() const { return shared_.applied.origins; }
+  CommittedLog Committed() const { return shared_.Committed(); }
+  // Why its state must be kept when the replica ends, if it must.
+  std::optional<storage::KeepCause> KeepCause() const;
   ReplicaStatus Status() const;
   // What the leader reports to the metadata shard: its shard and its latest child. Empty on a
   // follower.
@@ -122,11 +132,15 @@ class Replica {
   void OnApplied(absl::StatusOr<Applier::Applied> applied);
   void OnDurable(storage::DurablePoint point);
   void Fail(const absl::Status& why);
+  void FailAndKeep(storage::KeepCause cause, std::string_view why);
+  void FailAsSuspect(std::string_view why);
+  void OnOutvoted(bool is_damaged);
 
   ReplicaContext& context_;
   ReplicaShared shared_;
   ReplicaRequests requests_;
   ReplicaMembership membership_;
+  HistoryCheck history_check_{shared_};
   SnapshotSender sender_;
   LogTrimmer trimmer_;
   ShardSplitter splitter_;
@@ -139,6 +153,10 @@ class Replica {
   raft::Member last_leader_;
   // Set while the replica abstains: the first read index that a leader has confirmed, or none.
   std::optional<LogIndex> abstains_until_;
+  std::optional<storage::KeepCause> keep_cause_;
+  // The commit index that the log has been given, and the one at the last tick.
+  LogIndex saved_commit_;
+  LogIndex commit_at_tick_;
   // The numbers of log writes and log reads that the core is waiting for.
   size_t outstanding_persists_ = 0;
   size_t outstanding_fetches_ = 0;

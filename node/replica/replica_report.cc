@@ -61,6 +61,7 @@ ReplicaStatus Replica::Status() const {
   status.requests_per_second = requests_.per_second();
   status.failed = shared_.phase.has_failed();
   status.divergent = scrubber_.ReportsDivergence();
+  status.contradicted_by = history_check_.contradicted_by();
   status.failure = std::string(StdView(failure().message()));
   status.leases = shared_.applied.expiry.leases;
   status.lease_lock_waiters = requests_.lease_locks().CountWaiters();

@@ -23,13 +23,14 @@ absl::StatusOr<ReplicaState> OpenReceived(storage::EngineSource& engines, const 
 }  // namespace
 
 SnapshotInstaller::SnapshotInstaller(ReplicaShared& shared, ReplicaRequests& requests,
-                                     ReplicaMembership& membership, LogTrimmer& trimmer,
-                                     ShardSplitter& splitter, LeaderMaintenance& maintenance,
-                                     Generation generation)
+                                     ReplicaMembership& membership, HistoryCheck& history_check,
+                                     LogTrimmer& trimmer, ShardSplitter& splitter,
+                                     LeaderMaintenance& maintenance, Generation generation)
     : shared_(shared),
       context_(shared.context),
       requests_(requests),
       membership_(membership),
+      history_check_(history_check),
       trimmer_(trimmer),
       splitter_(splitter),
       maintenance_(maintenance),
@@ -48,7 +49,8 @@ void SnapshotInstaller::OnOffer(const SnapshotOffer& offer) {
   // The core has yet to hear of this leader. The leader that it knows may lack the snapshot's
   // entries, and would take them for acknowledged.
   const bool too_early = offer.term > shared_.core.term();
-  if (!manifest.ok() || offer.to != shared_.self || manifest->group != shared_.shard || too_early) {
+  if (!manifest.ok() || offer.to != shared_.self || manifest->group != shared_.shard || too_early ||
+      !history_check_.Admits(offer, manifest->meta.index)) {
     answer.kind = SnapshotAnswer::Kind::kRefused;
   } else if (!shared_.phase.holds_snapshot() && !shared_.core.WouldInstall(manifest->meta)) {
     // Everything in it is here already.
@@ -72,6 +74,12 @@ void SnapshotInstaller::Install() {
     // Appends overtook it while it was on its way.
     Discard(SnapshotAnswer::Kind::kInstalled);
     return;
+  }
+  // The old state is deleted afterwards, and more may have been committed since the offer.
+  const ReceivedSnapshot& snapshot = shared_.phase.snapshot();
+  if (shared_.Committed().Compare({snapshot.history, snapshot.manifest.meta.index}) ==
+      Agreement::kDifferent) {
+    return Discard(SnapshotAnswer::Kind::kRefused);
   }
   shared_.phase.BeginInstall();
   splitter_.DropDraft();
@@ -102,7 +110,10 @@ void SnapshotInstaller::OnStateReplaced(absl::StatusOr<kv::AppliedState> applied
   maintenance_.OnStateReplaced();
   trimmer_.OnStateReplaced();
   const raft::SnapshotMeta& meta = shared_.phase.snapshot().manifest.meta;
-  shared_.copy_history = {.ancestors = shared_.phase.snapshot().ancestors, .copied_at = meta.index};
+  shared_.copy_history = {.ancestors = shared_.phase.snapshot().ancestors,
+                          .copied_at = meta.index,
+                          .log = shared_.phase.snapshot().history};
+  shared_.commit_in_history = meta.index;
   const raft::RaftStatus status = shared_.core.Status();
   storage::SnapshotRecord record{
       .replica = shared_.self.replica,
@@ -136,6 +147,7 @@ void SnapshotInstaller::OnSnapshotDurable(Generation replaced) {
   shared_.phase.ReleaseSnapshot();
   receiver_.Installed();
   shared_.RequestTurn();
+  // The new state is durable, and Install has checked that it has all entries of the old one.
   if (!replaced.is_none()) {
     context_.retired.RemoveDir(context_.dir.GenerationPath(shared_.shard, replaced));
   }

@@ -9,6 +9,7 @@
 #include "node/peer/envelope.h"
 #include "node/replica/leader_maintenance.h"
 #include "node/replica/log/log_trimmer.h"
+#include "node/replica/members/history_check.h"
 #include "node/replica/members/replica_membership.h"
 #include "node/replica/serving/replica_requests.h"
 #include "node/replica/shared/replica_shared.h"
@@ -20,8 +21,8 @@ namespace flotilla::node {
 class SnapshotInstaller {
  public:
   SnapshotInstaller(ReplicaShared& shared, ReplicaRequests& requests, ReplicaMembership& membership,
-                    LogTrimmer& trimmer, ShardSplitter& splitter, LeaderMaintenance& maintenance,
-                    Generation generation);
+                    HistoryCheck& history_check, LogTrimmer& trimmer, ShardSplitter& splitter,
+                    LeaderMaintenance& maintenance, Generation generation);
 
   void OnOffer(const SnapshotOffer& offer);
   void OnData(SnapshotData data);
@@ -43,6 +44,7 @@ class SnapshotInstaller {
   ReplicaContext& context_;
   ReplicaRequests& requests_;
   ReplicaMembership& membership_;
+  HistoryCheck& history_check_;
   LogTrimmer& trimmer_;
   ShardSplitter& splitter_;
   LeaderMaintenance& maintenance_;

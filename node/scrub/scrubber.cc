@@ -109,8 +109,10 @@ void Scrubber::Obey(const ScrubVerdict& verdict) {
   is_divergent_ = true;
   // A leader that names no pass may have counted copies. Damage that this replica has seen for
   // itself needs no witnesses.
-  const bool is_proven = was_compared || copy_history.copied_at < damaged_at_;
-  if (verdict.kind == ScrubVerdict::Kind::kOutvoted && is_proven) port_.discard();
+  const bool is_damaged = copy_history.copied_at < damaged_at_;
+  if (verdict.kind == ScrubVerdict::Kind::kOutvoted && (was_compared || is_damaged)) {
+    port_.discard(is_damaged);
+  }
 }
 
 void Scrubber::EndAlarm() {

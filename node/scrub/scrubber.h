@@ -51,7 +51,7 @@ class Scrubber {
     std::function<void(kv::DigestPage page, WriteDone done)> propose;
     std::function<void(NodeId to, const PeerItem& item)> send;
     // Stops the replica for good, so that the shard's leader replaces it.
-    std::function<void()> discard;
+    std::function<void(bool is_damaged)> discard;
     // Clears the ancestors in `copy_history`, durably.
     std::function<void()> make_independent;
   };

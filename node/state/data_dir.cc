@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "base/coding.h"
 #include "base/crc32c.h"
+#include "base/decimal.h"
 #include "base/field_codec.h"
 #include "base/status_macros.h"
 #include "kv/cluster_version.h"
@@ -229,6 +230,15 @@ std::string DataDir::ShardPath(ShardId shard) const {
 
 std::string DataDir::GenerationPath(ShardId shard, Generation generation) const {
   return JoinPath(ShardPath(shard), ToString(generation));
+}
+
+std::vector<Generation> DataDir::GenerationsOf(ShardId shard) const {
+  std::vector<Generation> generations;
+  for (const std::string& name :
+       disk_.List(ShardPath(shard)).value_or(std::vector<std::string>())) {
+    if (const auto number = ParseNumber<uint64_t>(name)) generations.emplace_back(*number);
+  }
+  return generations;
 }
 
 absl::Status DataDir::RemoveUnnamedGenerations(

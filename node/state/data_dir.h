@@ -68,6 +68,8 @@ class DataDir {
   absl::Status MarkLogInUse() const;
   std::string ShardPath(ShardId shard) const;
   std::string GenerationPath(ShardId shard, Generation generation) const;
+  // Those that have a directory; none after an error. Blocking.
+  std::vector<Generation> GenerationsOf(ShardId shard) const;
 
   // Deletes every generation of every shard except the named ones: what a crash left behind in the
   // middle of an installation or a checkpoint.

@@ -163,6 +163,15 @@ groups:
           summary: The audit log of {{ $labels.instance }} has gaps
           runbook_url: file:///usr/share/doc/flotilla/docs/alerts/audit-lines-lost.md
 
+      - alert: FlotillaWritesMayBeMissing
+        expr: flotilla_replicas_contradicted > 0
+        labels: {severity: critical}
+        annotations:
+          summary: >-
+            Acknowledged writes of shard {{ $labels.shard }} may be missing; {{ $labels.instance }}
+            keeps a replica
+          runbook_url: file:///usr/share/doc/flotilla/docs/alerts/writes-may-be-missing.md
+
       - alert: FlotillaShardDivergent
         expr: flotilla_shards_divergent > 0
         for: 10m

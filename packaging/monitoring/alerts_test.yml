@@ -510,6 +510,29 @@ tests:
         eval_time: 30m
         exp_alerts: []
 
+  - name: FlotillaWritesMayBeMissing fires
+    interval: 1m
+    input_series:
+      - series: flotilla_replicas_contradicted{job="flotilla",instance="a",shard="3"}
+        values: '1x30'
+    alert_rule_test:
+      - alertname: FlotillaWritesMayBeMissing
+        eval_time: 30m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: flotilla, instance: a, shard: "3"}
+            exp_annotations:
+              summary: Acknowledged writes of shard 3 may be missing; a keeps a replica
+              runbook_url: file:///usr/share/doc/flotilla/docs/alerts/writes-may-be-missing.md
+  - name: FlotillaWritesMayBeMissing is quiet
+    interval: 1m
+    input_series:
+      - series: flotilla_replicas_contradicted{job="flotilla",instance="a",shard="3"}
+        values: '1x20 0x9'
+    alert_rule_test:
+      - alertname: FlotillaWritesMayBeMissing
+        eval_time: 30m
+        exp_alerts: []
+
   - name: FlotillaShardDivergent fires
     interval: 1m
     input_series:

@@ -76,13 +76,15 @@ void Follower::OnAppendRequest(const Member& leader, AppendRequest request) {
     Acknowledge(leader, request.read_counter);
   }
   const RaftLog& log = state_.log();
+  // Committed entries match the leader's, unless a majority lost them and elected a leader without
+  // them.
+  if (request.prev_index <= log.commit() && ContradictsCommitted(request)) {
+    state_.outputs.data_loss = "the leader has other entries than those committed here";
+    state_.outputs.is_contradicted = true;
+    return;
+  }
   if (request.prev_index < log.commit()) {
-    // The message is old, or the leader has yet to learn our position, so report it. Committed
-    // entries match the leader's, unless a majority lost them and elected a leader without them.
-    if (ContradictsCommitted(request)) {
-      state_.outputs.data_loss = "the leader has other entries than those committed here";
-      return;
-    }
+    // The message is old, or the leader has yet to learn our position, so report it.
     state_.SendWhenDurable(leader, log.commit(),
                            AppendResponse{log.commit(), request.read_counter, std::nullopt});
     return;
@@ -96,10 +98,14 @@ void Follower::OnAppendRequest(const Member& leader, AppendRequest request) {
 
 bool Follower::ContradictsCommitted(const AppendRequest& request) const {
   const RaftLog& log = state_.log();
-  return std::any_of(request.entries.begin(), request.entries.end(), [&log](const Entry& entry) {
-    const bool known = entry.index >= log.first_index() && entry.index <= log.commit();
-    return known && !log.Contains({entry.index, entry.term});
-  });
+  const auto differs = [&log](LogIndex index, Term term) {
+    if (index > log.commit()) return false;
+    // Terms never fall within a log, which tells something even of a compacted entry.
+    return index < log.base().index ? term > log.base().term : !log.Contains({index, term});
+  };
+  return differs(request.prev_index, request.prev_term) ||
+         std::ranges::any_of(request.entries,
+                             [&](const Entry& entry) { return differs(entry.index, entry.term); });
 }
 
 void Follower::AcceptEntries(const Member& leader, AppendRequest request) {

@@ -72,6 +72,7 @@ void Leader::OnAccepted(Peer& peer, LogIndex index) {
   // A leader has all that is committed, and nobody accepts more from it than it has.
   if (index > state_.log().last_index()) {
     state_.outputs.data_loss = "a follower has more committed entries than this leader has";
+    state_.outputs.is_contradicted = true;
     return;
   }
   if (!progress.OnAccepted(index)) return;

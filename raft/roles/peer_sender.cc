@@ -9,9 +9,13 @@
 namespace flotilla::raft {
 
 void PeerSender::SendAll() {
+  std::vector<Message>& messages = state_.outputs.messages;
+  const size_t earlier = messages.size();
   const bool sent = SendAppends();
   if (!sent && progress_.wants_empty_append()) SendEmptyAppend();
   if (NeedsHeartbeat()) SendHeartbeat();
+  if (progress_.state() == Progress::State::kReplicate) return;
+  for (size_t i = earlier; i < messages.size(); ++i) messages[i].is_probe = true;
 }
 
 bool PeerSender::SendAppends() {

@@ -17,8 +17,7 @@ MUTANTS = [
         wrong="Who still waits when a node's time to stop is over never hears of it.",
         changes=(
             Change("node/replica_table.cc",
-                   "  for (const auto& [shard, replica] : running_) replica->FailAll(error);\n",
-                   "  (void)error;\n"),
+                   "    replica->FailAll(error);\n", "    (void)error;\n"),
         ),
         expected=("has stopped and owes",)),
     Mutant(

@@ -19,6 +19,7 @@ flotilla_test(node
     peer/broadcaster_test.cc
     peer/envelope_test.cc
     peer/golden_test.cc
+    peer/log_history_test.cc
     peer/outbox_test.cc
     peer/peer_clocks_test.cc
     peer/relay_test.cc

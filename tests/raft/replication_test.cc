@@ -220,7 +220,15 @@ TEST(RaftReplication, ACommitBeyondTheLogMeansThatEntriesWereLost) {
 TEST(RaftReplication, ALeaderWithOtherEntriesThanThoseCommittedMeansThatSomeWereLost) {
   CoreDriver core({.term = 2, .commit = 2, .log = {1, 1, 1}});
   core.Receive(2, 3, Append(1, 1, EntriesOf({3}, 2)));
-  EXPECT_NE(core->TakeOutputs().data_loss, "");
+  const Outputs outputs = core->TakeOutputs();
+  EXPECT_NE(outputs.data_loss, "");
+  EXPECT_TRUE(outputs.is_contradicted);
+}
+
+TEST(RaftReplication, AProbeWithAnotherTermAtTheCommitIndexIsAContradiction) {
+  CoreDriver core({.term = 2, .commit = 2, .log = {1, 1, 1}});
+  core.Receive(2, 3, Append(2, 3, {}));
+  EXPECT_TRUE(core->TakeOutputs().is_contradicted);
 }
 
 TEST(RaftReplication, AFollowerWithMoreThanTheLeaderMeansThatSomeWereLost) {

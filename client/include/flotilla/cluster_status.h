@@ -50,6 +50,17 @@ struct ReplicaStatus {
   double oldest_txn_seconds = 0;        // how long the replica has known the oldest of both
   uint64_t lock_waiters = 0;            // requests that wait for a transaction or a snapshot read
   uint64_t snapshot_views = 0;          // views that it keeps for snapshot reads
+  // A node whose replica has committed other entries than this one. 0: none.
+  uint64_t contradicted_by_node_id = 0;
+};
+
+// A former replica that its node keeps on disk until an operator discards it.
+struct KeptReplica {
+  uint64_t shard_id = 0;  // 0: the metadata shard
+  std::string path;       // on that node
+  // True: the shard lacks entries that this replica had committed. False: a scrub found that its
+  // rows differed from those of the majority.
+  bool contradicted = false;
 };
 
 // A node as the metadata shard lists it.
@@ -166,6 +177,7 @@ struct NodeStatus {
   bool disk_slow = false;  // its disk is much slower than those of its peers
   // Its data directory is older than its peers remember it, and some replicas do not vote yet.
   bool went_back_in_time = false;
+  std::vector<KeptReplica> kept_replicas{};
 };
 
 // A replica as its shard's leader and its own node describe it.

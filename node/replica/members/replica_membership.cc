@@ -182,8 +182,12 @@ void ReplicaMembership::FailAll(const absl::Status& why) {
 }
 
 std::optional<MembershipAnswer> ReplicaMembership::Of(const raft::Member& member) const {
-  MembershipAnswer answer{.group = shared_.shard, .member = member, .incarnation = {}};
-  if (!shared_.applied.origins.empty()) answer.origin = shared_.applied.origins.front();
+  MembershipAnswer answer{
+      .group = shared_.shard, .member = member, .incarnation = {}, .log = shared_.Committed()};
+  if (const std::vector<kv::ShardOrigin>& origins = shared_.applied.origins; !origins.empty()) {
+    answer.origin = origins.front();
+    answer.earlier_origins.assign(origins.begin() + 1, origins.end());
+  }
   // Whoever was addressed was added by a committed entry (raft/roles/leader_membership.cc).
   const raft::Configuration& active = shared_.core.configuration();
   if (active.IsMember(member.replica)) {

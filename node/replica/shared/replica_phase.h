@@ -33,6 +33,7 @@ struct ReceivedSnapshot {
   storage::SnapshotManifest manifest;
   Generation generation;
   Ancestors ancestors{};
+  LogHistory history{};  // up to the snapshot
 };
 
 class ReplicaPhase {

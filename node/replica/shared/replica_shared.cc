@@ -28,4 +28,9 @@ bool ReplicaShared::AwaitsFirstTick() const {
          context.node.cluster_version >= kv::kVersionWithMajorityTime;
 }
 
+void ReplicaShared::SaveCopyHistory() const {
+  context.log.Enqueue(shard, storage::CopyHistoryRecord{EncodeCopyHistory(copy_history)}, [] {});
+  RequestTurn();
+}
+
 }  // namespace flotilla::node

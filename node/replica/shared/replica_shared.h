@@ -1,5 +1,6 @@
 // What all parts of one replica look at: its consensus core and its applied state. Replica owns it.
-// Only Replica and SnapshotInstaller assign to its fields, and LogTrimmer renews `engine_stats`.
+// Only Replica and SnapshotInstaller assign to its fields, except that LogTrimmer renews
+// `engine_stats`, and HistoryCheck extends `copy_history`.
 #ifndef FLOTILLA_NODE_REPLICA_SHARED_REPLICA_SHARED_H_
 #define FLOTILLA_NODE_REPLICA_SHARED_REPLICA_SHARED_H_
 
@@ -42,6 +43,9 @@ struct ReplicaShared {
   Route CurrentRoute() const;
   // The refusal of a call that only the leader takes.
   absl::Status NotTheLeader() const;
+  CommittedLog Committed() const { return {copy_history.log, commit_in_history}; }
+  // Queues `copy_history` for the log.
+  void SaveCopyHistory() const;
 
   const ShardId shard;
   const raft::Member self;
@@ -66,6 +70,9 @@ struct ReplicaShared {
   MonoTime apply_started;
   // Of the applier's state. The log has it too.
   CopyHistory copy_history{};
+  // The commit index when the core's outputs were last taken. The history lacks any entries that
+  // the core has accepted since.
+  LogIndex commit_in_history{};
 };
 
 }  // namespace flotilla::node

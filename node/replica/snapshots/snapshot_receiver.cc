@@ -74,6 +74,8 @@ void SnapshotReceiver::OnOffer(const SnapshotOffer& offer,
   // A node that has yet to store the version must keep its log readable for older builds.
   if (context_.node.cluster_version >= kv::kVersionWithCopyHistory)
     transfer.ancestors = offer.ancestors;
+  transfer.history = offer.history;
+  transfer.history.TruncateFrom(manifest.meta.index.next());
   transfer.generation = context_.NewGeneration();
   transfer.heard = context_.env.clock.Now();
   transfer.patience = kFirstPatience;
@@ -169,7 +171,8 @@ void SnapshotReceiver::FinishWriting() {
                  Discard(SnapshotAnswer::Kind::kRefused);
                  return;
                }
-               received_({transfer_->manifest, transfer_->generation, transfer_->ancestors});
+               received_({transfer_->manifest, transfer_->generation, transfer_->ancestors,
+                          transfer_->history});
              }));
 }
 

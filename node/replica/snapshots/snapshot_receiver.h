@@ -52,6 +52,7 @@ class SnapshotReceiver {
     Term term;
     storage::SnapshotManifest manifest;
     Ancestors ancestors;
+    LogHistory history;
     Generation generation;
     // One of the node's receive slots, or a place in their queue; empty after a timeout.
     TransferSlots::Ticket ticket;

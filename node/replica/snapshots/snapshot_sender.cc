@@ -130,7 +130,8 @@ void SnapshotSender::Offer(Transfer& transfer) {
                                     .term = transfer.term,
                                     .manifest = EncodeSnapshotManifest(*transfer.manifest),
                                     .group = group_,
-                                    .ancestors = transfer.ancestors});
+                                    .ancestors = transfer.ancestors,
+                                    .history = copy_history_.log});
   context_.host.RequestTurn(group_);
 }
 

@@ -254,6 +254,7 @@ ReplicaStart ShardSplitter::StartOfChild(Generation generation) const {
   start.split_at = split_at_;
   // The child has whatever damage the parent has, and shares it with the same replicas.
   start.copy_history = shared_.copy_history;
+  start.copy_history.log.TruncateFrom(shared_.applied.index.next());
   start.raft.group = shared_.applied.last_split->child.shard;
   start.raft.self = shared_.self;
   start.raft.hard_state = {

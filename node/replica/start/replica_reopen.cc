@@ -58,9 +58,12 @@ class Reopening : public std::enable_shared_from_this<Reopening> {
   }
 
   absl::StatusOr<ReplicaState> OpenState() {
-    // Transfers that ended with the replica may have left something. What cannot be removed now
-    // goes at the next start.
-    (void)context_.dir.RemoveOtherGenerations(shard_, group_.generation);
+    // Transfers that ended with the replica may have left something. It is not needed as long as
+    // the directory that the log names is there. What cannot be removed now goes at the next start.
+    if (group_.generation.is_none() ||
+        std::ranges::count(context_.dir.GenerationsOf(shard_), group_.generation) > 0) {
+      (void)context_.dir.RemoveOtherGenerations(shard_, group_.generation);
+    }
     if (group_.generation.is_none()) return ReplicaState();
     return OpenAppliedState(group_, last_, context_);
   }

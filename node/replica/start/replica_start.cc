@@ -212,6 +212,7 @@ ReplicaStart StartFrom(const storage::RecoveredGroup& group, ReplicaState state,
   start.generation = group.generation;
   start.engine_note = group.engine_note;
   start.copy_history = DecodeCopyHistory(group.copy_history, group.snapshot.index);
+  start.copy_history.log.Reconcile(group.entries, group.snapshot.index + group.entries.size());
   start.raft.group = group.group;
   start.raft.self = {node, group.replica};
   start.raft.hard_state = group.hard_state;

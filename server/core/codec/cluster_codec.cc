@@ -122,6 +122,7 @@ void EncodeReplica(const node::ReplicaStatus& replica, v1::ReplicaStatus* out) {
   }
   if (replica.failed) out->set_failure(replica.failure);
   out->set_divergent(replica.divergent);
+  out->set_contradicted_by_node_id(replica.contradicted_by.value());
   out->set_txn_locks(replica.txn_locks);
   out->set_txn_records(replica.txn_records);
   out->set_oldest_txn_ms(static_cast<uint64_t>(replica.oldest_txn / std::chrono::milliseconds(1)));
@@ -234,6 +235,12 @@ void EncodeStatus(const node::NodeStatus& status, v1::GetClusterStatusResponse* 
   out->set_disk_full(status.log.disk_full);
   out->set_disk_hung(status.disk.condition == node::DiskCondition::kHung);
   out->set_disk_slow(status.disk.condition == node::DiskCondition::kSlow);
+  for (const storage::KeptReplica& kept : status.kept) {
+    v1::KeptReplica* const one = out->add_kept_replicas();
+    one->set_shard_id(PublicIdOf(kept.description.shard));
+    one->set_path(kept.dir);
+    one->set_contradicted(kept.description.cause == storage::KeepCause::kContradicted);
+  }
   EncodeMetadata(status.metadata, out->mutable_directory());
 }
 

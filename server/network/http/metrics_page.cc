@@ -3,8 +3,10 @@
 #include <algorithm>
 #include <chrono>
 #include <functional>
+#include <map>
 #include <string_view>
 
+#include "kv/metadata/metadata.h"
 #include "server/process/process_stats.h"
 #include "server/process/version.h"
 
@@ -84,6 +86,26 @@ uint64_t CountDivergentShards(const node::NodeStatus& status) {
   return static_cast<uint64_t>(count) + (metadata ? 1 : 0);
 }
 
+// The label lets an alert name the shard. Only the affected shards have a series.
+void WriteContradictions(PrometheusWriter& writer, const node::NodeStatus& status) {
+  constexpr std::string_view kName = "flotilla_replicas_contradicted";
+  std::map<ShardId, uint64_t> counts;
+  const auto count_running = [&counts](const Replica& replica) {
+    if (!replica.contradicted_by.is_none()) ++counts[replica.shard];
+  };
+  std::ranges::for_each(status.replicas, count_running);
+  if (status.metadata.replica.has_value()) count_running(*status.metadata.replica);
+  for (const auto& [dir, kept] : status.kept) {
+    if (kept.cause == storage::KeepCause::kContradicted) ++counts[kept.shard];
+  }
+  writer.Family(kName, "gauge",
+                "Running and kept replicas with committed entries that another replica lacks.");
+  for (const auto& [shard, count] : counts) {
+    writer.Sample(kName, {{"shard", shard == kv::kMetadataShard ? "0" : ToString(shard)}},
+                  Count(count));
+  }
+}
+
 void WriteNode(PrometheusWriter& writer, const StatusReport& report) {
   const node::NodeStatus& status = report.status;
   WriteGauge(writer, "flotilla_node_ready", "Whether requests should be sent to this node.",
@@ -114,6 +136,9 @@ void WriteNode(PrometheusWriter& writer, const StatusReport& report) {
   WriteGauge(writer, "flotilla_shards_divergent",
              "Shards that this node leads whose replicas are known to differ.",
              Count(CountDivergentShards(status)));
+  WriteContradictions(writer, status);
+  WriteGauge(writer, "flotilla_replicas_kept", "Replicas that are kept until an operator decides.",
+             Count(status.kept.size()));
   for (const ReplicaFamily& family : kReplicaFamilies) {
     if (status.replicas.empty()) break;
     writer.Family(family.name, "gauge", family.help);

@@ -306,6 +306,31 @@ TEST_F(ClusterHealthTest, ShardsWhoseReplicasDifferAreNamed) {
   EXPECT_EQ(cluster_.health().failures_tolerated, 0);
 }
 
+TEST_F(ClusterHealthTest, AContradictedReplicaIsAProblemUntilItIsDiscarded) {
+  cluster_.nodes[1].kept_replicas = {{.shard_id = 2, .path = "/d/kept/2-1", .contradicted = true}};
+  EXPECT_THAT(Problems(),
+              ElementsAre("shard 2: acknowledged writes may be missing; node 2 keeps a replica "
+                          "that has them; on that node, run flotilla kept diff /d/kept/2-1, and "
+                          "then restore or discard it (docs/kept-replicas.md)"));
+}
+
+TEST_F(ClusterHealthTest, AnOutvotedReplicaThatIsKeptIsAWarning) {
+  cluster_.nodes[1].kept_replicas = {{.shard_id = 2, .path = "/d/kept/2-1"}};
+  EXPECT_EQ(cluster_.health().state, "healthy");
+  ASSERT_EQ(cluster_.health().warnings.size(), 1u);
+  EXPECT_EQ(cluster_.health().warnings.front().kind, "replica_kept");
+}
+
+TEST_F(ClusterHealthTest, TwoReplicasThatContradictEachOtherAreOneProblem) {
+  cluster_.nodes[0].replicas[1].contradicted_by_node_id = 2;
+  cluster_.nodes[1].replicas[1].contradicted_by_node_id = 1;
+  EXPECT_THAT(Problems(),
+              ElementsAre("shard 2: acknowledged writes may be missing, because node 1 and node 2 "
+                          "have committed different entries; start all nodes, and see "
+                          "docs/kept-replicas.md"));
+  EXPECT_EQ(cluster_.health().failures_tolerated, 0);
+}
+
 TEST_F(ClusterHealthTest, NamesThatDoNotResolveAreNamedWithWhoSaysSo) {
   cluster_.nodes[1].unresolved_names = {{"node9", "Name or service not known"}};
   EXPECT_THAT(Problems(),

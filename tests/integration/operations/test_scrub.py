@@ -112,6 +112,8 @@ def test_a_change_that_checksums_miss_is_repaired(flushed: GrpcCluster) -> None:
     assert total(flushed, "flotilla_replica_divergences_total") == 0
     restart_damaged(flushed, {})
     expect_repair_of_node_2(flushed)
+    # Its checksums were sound, so it might have been the one that was right.
+    assert [kept.contradicted for kept in flushed.nodes[1].status().kept_replicas] == [False]
 
 
 def test_the_command_compares_now(
@@ -128,6 +130,7 @@ def test_the_command_compares_now(
 def test_a_damaged_block_that_nobody_reads_is_repaired(flushed: GrpcCluster) -> None:
     restart_damaged(flushed, {2: b"\x01"})
     expect_repair_of_node_2(flushed)
+    assert not flushed.nodes[1].status().kept_replicas
     assert flushed.nodes[1].has_logged("scrub_read_failed")
 
 

@@ -99,6 +99,7 @@ ClusterHost::ClusterHost(SimWorld& world, SimNetwork& network, RunRecord& record
       machines_(MakeMachines(world, network, options_.machines(), options_.machine)),
       processes_(options_.machines()) {
   oracle_.WatchNewest(events_.newest);
+  if (options_.logs_may_fork) oracle_.AllowDifferentStates();
   oracle_.WatchOrders(
       [this](NodeIndex machine, const node::ShardOrder& order) { JudgeOrder(machine, order); });
 }
@@ -143,6 +144,13 @@ void ClusterHost::Start(NodeIndex node) {
         if (event == "replica_diverged" && !events_.damage_rows &&
             !(options_.real_leveldb && record_.marks().contains("log.scrub_read_failed"))) {
           record_.Fail("scrub: node " + std::to_string(node) + " says that replicas differ");
+        }
+        // A scrub may keep a replica whose rows were changed, but not because of its log.
+        const bool is_alarm =
+            event == "replica_contradicted" || (event == "replica_kept" && !events_.damage_rows);
+        if (is_alarm && !options_.logs_may_fork) {
+          record_.Fail("node " + std::to_string(node) + " logs " + std::string(event) +
+                       " although no disk has gone back in time");
         }
         events_.logged(node, event);
         events_.logged_fields(node, event, fields);

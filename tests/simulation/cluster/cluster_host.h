@@ -43,6 +43,8 @@ struct ClusterHostOptions {
   server::CoreOptions server;
   // Whether the oracle reads every message between nodes. It compares applied states either way.
   bool checks_messages = true;
+  // A disk goes back in time, so replicas may commit different entries, and say so.
+  bool logs_may_fork = false;
 
   NodeIndex machines() const { return initial_nodes + spares; }
 };

@@ -54,6 +54,7 @@ struct ItemKind {
   MessageKind operator()(const node::DigestReport&) { return MessageKind::kDigestReport; }
   MessageKind operator()(const node::ScrubVerdict&) { return MessageKind::kScrubVerdict; }
   MessageKind operator()(const node::ProgressReport&) { return MessageKind::kProgressReport; }
+  MessageKind operator()(const node::HistoryReport&) { return MessageKind::kHistoryReport; }
   MessageKind operator()(const node::WriteLimit&) { return MessageKind::kWriteLimit; }
   MessageKind operator()(const node::Broadcast&) { return MessageKind::kBroadcast; }
   MessageKind operator()(const node::BroadcastAnswer&) { return MessageKind::kBroadcastAnswer; }

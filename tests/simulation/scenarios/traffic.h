@@ -47,6 +47,7 @@ enum class MessageKind : uint8_t {
   kBroadcastAnswer,
   kDiskReport,
   kProgressReport,
+  kHistoryReport,
   kWriteLimit,
   kClockQuestion,
   kClockAnswer,

@@ -88,6 +88,7 @@ void ClusterOracle::OnDiskLost(NodeId node) {
 }
 
 void ClusterOracle::OnState(NodeIndex machine, ShardId shard, LogIndex index, uint64_t hash) {
+  if (!compares_states_) return;
   const auto [state, added] = states_.try_emplace({shard, index}, State{hash, machine});
   if (added) return;
   if (state->second.machine != machine) record_.Mark("oracle.states_compared");

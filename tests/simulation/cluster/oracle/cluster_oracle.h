@@ -49,6 +49,8 @@ class ClusterOracle {
                                       const storage::StateReader& state)>;
   void WatchNewest(OnNewest on_newest) { on_newest_ = std::move(on_newest); }
 
+  void AllowDifferentStates() { compares_states_ = false; }
+
   // An envelope as nodes send it.
   void OnSent(NodeIndex machine, std::string_view envelope);
   // A node has nothing any more of what its replicas ever wrote.
@@ -70,6 +72,7 @@ class ClusterOracle {
   OnNewest on_newest_ = [](ShardId, const storage::WriteBatch&, const storage::StateReader&) {};
   std::map<ShardId, LogIndex> newest_;
   RunRecord& record_;
+  bool compares_states_ = true;
   // Of the event that runs now.
   std::vector<raft::Message> sent_;
   std::map<ShardId, GroupOracle> groups_;

@@ -1,0 +1,130 @@
+#include "node/replica/members/history_check.h"
+
+#include <algorithm>
+#include <variant>
+
+#include "base/limit.h"
+
+namespace flotilla::node {
+
+namespace {
+
+// A member that goes on campaigning or leading renews its contradiction.
+FLOTILLA_LIMIT(Duration, kContradictionLasts, 5s, 2s);
+// Reports are frequent, and nothing is deleted on their word.
+FLOTILLA_LIMIT(size_t, kTermsInReport, 16, 4);
+
+}  // namespace
+
+void HistoryCheck::OnAppend(std::span<const raft::Entry> entries) {
+  if (IsEnabled() && shared_.copy_history.log.Append(entries)) shared_.SaveCopyHistory();
+}
+
+void HistoryCheck::Send(const raft::Message& message) {
+  const bool is_ahead = IsAhead(message.to);
+  const bool asks_for_vote = std::holds_alternative<raft::VoteRequest>(message.body);
+  const LogHistory& history = shared_.copy_history.log;
+  const auto* const append = std::get_if<raft::AppendRequest>(&message.body);
+  // The reports before this entry could not tell this leader from another one of its term.
+  const bool has_checksum =
+      append != nullptr && std::ranges::any_of(append->entries, [&](const raft::Entry& entry) {
+        return history.HasChecksumOf(entry.index);
+      });
+  if (is_ahead || has_checksum || ((message.is_probe || asks_for_vote) && !history.empty())) {
+    const bool leads = shared_.IsLeader() && !asks_for_vote;
+    context_.outbox.Add(
+        message.to.node,
+        HistoryReport{.group = shared_.shard,
+                      .from = shared_.self,
+                      .to = message.to,
+                      .term = shared_.core.term(),
+                      .log = {history.Newest(kTermsInReport), shared_.commit_in_history},
+                      .leader_last_index = leads ? shared_.core.last_index() : LogIndex(),
+                      .is_receiver_ahead = is_ahead,
+                      .precedes_append = append != nullptr});
+  }
+  context_.outbox.Add(message);
+}
+
+void HistoryCheck::OnReport(const HistoryReport& report) {
+  if (report.to != shared_.self || !shared_.phase.is_running()) return;
+  was_ahead_of_leader_ |= report.is_receiver_ahead;
+  Note(report.from, Judge(report));
+}
+
+Agreement HistoryCheck::Judge(const HistoryReport& report) const {
+  if (report.is_receiver_ahead || shared_.copy_history.log.ShowsRivalLeaders(report.log.history)) {
+    return Agreement::kDifferent;
+  }
+  // A leader must have all that was committed up to its term, so its whole log counts.
+  const bool must_have_all = report.term >= shared_.core.term();
+  const LogIndex theirs =
+      std::max(report.log.commit, must_have_all ? report.leader_last_index : LogIndex());
+  return shared_.Committed().Compare({report.log.history, theirs});
+}
+
+void HistoryCheck::Note(const raft::Member& member, Agreement agreement) {
+  if (agreement == Agreement::kSame) contradictions_.erase(member.replica);
+  if (agreement != Agreement::kDifferent) return;
+  if (!IsContradictedBy(member)) {
+    context_.env.logger.Error(
+        "replica_contradicted",
+        {{"shard", shared_.shard},
+         {"peer", member.node},
+         {"why",
+          "the two replicas have committed different entries, so acknowledged writes may be "
+          "missing; start all nodes of the shard, and see docs/kept-replicas.md"}});
+  }
+  contradictions_[member.replica] = {member.node, shared_.Now() + kContradictionLasts};
+}
+
+bool HistoryCheck::Admits(const raft::Message& message) {
+  // The core would stop this leader, although it is the follower that the majority disagrees with.
+  const auto* const response = std::get_if<raft::AppendResponse>(&message.body);
+  if (response != nullptr && response->index > shared_.core.last_index() &&
+      !response->rejected.has_value() && message.term == shared_.core.term() &&
+      shared_.IsLeader() && IsEnabled()) {
+    ahead_[message.from.replica] = message.term;
+  }
+  const bool is_heartbeat = std::holds_alternative<raft::Heartbeat>(message.body);
+  if (is_heartbeat || std::holds_alternative<raft::AppendRequest>(message.body)) {
+    const raft::Member leader = shared_.core.leader();
+    const bool is_rival = message.term == shared_.core.term() && !leader.replica.is_none() &&
+                          leader != message.from && IsEnabled();
+    if (!is_rival && !IsContradictedBy(message.from)) return true;
+    Note(message.from, Agreement::kDifferent);
+    if (is_heartbeat) {
+      context_.Send(message.from.node,
+                    RepairRequest{.group = shared_.shard, .failed = shared_.self});
+    }
+  }
+  return !IsAhead(message.from) && !IsContradictedBy(message.from);
+}
+
+bool HistoryCheck::Admits(const SnapshotOffer& offer, LogIndex index) {
+  if (shared_.Committed().Compare({offer.history, index}) == Agreement::kDifferent) {
+    Note(offer.from, Agreement::kDifferent);
+  }
+  return !IsContradictedBy(offer.from);
+}
+
+bool HistoryCheck::IsContradictedBy(const raft::Member& member) const {
+  const auto found = contradictions_.find(member.replica);
+  return found != contradictions_.end() && shared_.Now() < found->second.until;
+}
+
+bool HistoryCheck::IsAhead(const raft::Member& follower) const {
+  const auto found = ahead_.find(follower.replica);
+  return found != ahead_.end() && found->second == shared_.core.term() && shared_.IsLeader();
+}
+
+NodeId HistoryCheck::contradicted_by() const {
+  for (const auto& [replica, contradiction] : contradictions_) {
+    if (shared_.Now() < contradiction.until && shared_.core.configuration().IsMember(replica)) {
+      return contradiction.node;
+    }
+  }
+  return NodeId();
+}
+
+}  // namespace flotilla::node

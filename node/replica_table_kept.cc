@@ -1,0 +1,178 @@
+// How a node keeps a replica that may hold the last copy of some writes, where it would otherwise
+// delete it (decision 55).
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "base/check.h"
+#include "base/limit.h"
+#include "node/replica/start/replica_keeping.h"
+#include "node/replica_table.h"
+
+namespace flotilla::node {
+
+namespace {
+
+// After a failed attempt, and between two looks at what an operator has discarded.
+FLOTILLA_LIMIT(Duration, kKeepingPause, 1s, 50ms);
+
+void LogKept(const storage::KeptReplica& kept, Logger& logger) {
+  const bool is_contradicted = kept.description.cause == storage::KeepCause::kContradicted;
+  const std::string why =
+      std::string(is_contradicted ? "acknowledged writes may be missing, because the shard lacks "
+                                    "entries that this replica had committed"
+                                  : "the rows of this replica differed from the majority's") +
+      "; compare them with flotilla kept diff, and see docs/kept-replicas.md";
+  logger.Error("replica_kept",
+               {{"shard", kept.description.shard}, {"path", kept.dir}, {"why", why}});
+}
+
+}  // namespace
+
+CommittedLog ReplicaTable::CommittedHere(ShardId shard) const {
+  if (const Replica* const replica = Find(shard)) return replica->Committed();
+  const std::optional<storage::RecalledGroup> recalled = context_.log.Recall(shard);
+  if (!recalled.has_value()) return {};
+  const storage::RecoveredGroup& group = recalled->group;
+  // A log with a gap may have lost the newest history, but stores it with where the log begins.
+  return {.history = DecodeCopyHistory(group.copy_history, group.snapshot.index).log,
+          .commit = group.suspect ? group.snapshot.index
+                                  : std::max(group.snapshot.index, group.hard_state.commit)};
+}
+
+// The answer comes from a member that has committed the replica's removal. A majority therefore has
+// all entries up to that one, and the comparison shows whether the replica's own are among them.
+bool ReplicaTable::MayDelete(const MembershipAnswer& answer) {
+  const ShardId shard = answer.group;
+  const Replica* const running = Find(shard);
+  std::optional<storage::KeepCause> cause = running ? running->KeepCause() : std::nullopt;
+  if (CommittedHere(shard).Compare(answer.log) == Agreement::kDifferent) {
+    cause = storage::KeepCause::kContradicted;
+    KeepChildrenThatGroupLacks(answer);
+    // Only the answers about their parent tell that the children must go, so the parent goes last.
+    if (!keeping_.empty()) return false;
+  }
+  if (cause.has_value()) Keep(shard, *cause, /*is_removed=*/true);
+  return !cause.has_value();
+}
+
+// The group has never seen these splits, so nobody will ever answer for the children.
+void ReplicaTable::KeepChildrenThatGroupLacks(const MembershipAnswer& answer) {
+  std::vector<ShardId> children;
+  for (const auto& [shard, replica] : running_) {
+    const CommittedLog own = replica->Committed();
+    const auto is_lost = [&](const kv::ShardOrigin& origin) {
+      return origin.parent == answer.group &&
+             answer.log.Compare({own.history, origin.split}) == Agreement::kDifferent;
+    };
+    if (std::ranges::any_of(replica->origins(), is_lost)) children.push_back(shard);
+  }
+  for (const ShardId child : children) {
+    Keep(child, storage::KeepCause::kContradicted, /*is_removed=*/true);
+  }
+}
+
+// Such a child would own slots that its parent, as this node knows it, has never given up.
+bool ReplicaTable::IsOfAnotherParent(const MembershipAnswer& answer) const {
+  const auto differs = [&](const kv::ShardOrigin& origin) {
+    return CommittedHere(origin.parent).Compare({answer.log.history, origin.split}) ==
+           Agreement::kDifferent;
+  };
+  return answer.origin.has_value() &&
+         (differs(*answer.origin) || std::ranges::any_of(answer.earlier_origins, differs));
+}
+
+void ReplicaTable::Keep(ShardId shard, storage::KeepCause cause, bool is_removed) {
+  const absl::Status why = absl::DataLossError(
+      "it may hold the last copy of some writes, and is being moved to the directory kept/");
+  std::shared_ptr<Replica> stopped;
+  if (Find(shard) != nullptr) {
+    stopped = StopRunning(shard, why);
+  } else {
+    // This ends an attempt to open it again.
+    starting_.erase(shard);
+    failed_.at(shard).why = why;
+  }
+  const storage::KeptDescription description{.shard = shard,
+                                             .replica = failed_.at(shard).replica,
+                                             .cause = cause,
+                                             .is_removed = is_removed,
+                                             .time = context_.env.clock.WallNow()};
+  const bool is_new = keeping_.emplace(shard, PendingKeep{description}).second;
+  FLOTILLA_CHECK(is_new);
+  // The answers come last, because each may bring the next request.
+  if (stopped != nullptr) stopped->FailAll(port_.elsewhere(shard));
+}
+
+void ReplicaTable::ContinueKeeping() {
+  const MonoTime now = context_.env.clock.Now();
+  for (auto& [shard, keep] : keeping_) {
+    if (keep.job != nullptr || now < keep.retry_at) continue;
+    if (context_.retired.IsOpen(context_.dir.ShardPath(shard))) continue;
+    keep.job = KeepReplica(keep.description, context_,
+                           std::bind_front(&ReplicaTable::OnKept, this, shard));
+  }
+  if (list_kept_at_.has_value() && now >= *list_kept_at_) ListKept();
+}
+
+void ReplicaTable::OnKept(ShardId shard,
+                          const absl::StatusOr<std::optional<storage::KeptReplica>>& kept) {
+  PendingKeep& keep = keeping_.at(shard);
+  keep.job = nullptr;
+  // After an error too, because the state may have moved before a sync failed.
+  ListKept();
+  if (!kept.ok()) {
+    // The replica stays as it is for as long as this fails, for instance on a full disk.
+    const std::string error(StdView(kept.status().message()));
+    context_.env.logger.Error("replica_not_kept", {{"shard", shard}, {"error", error}});
+    failed_.at(shard).why = absl::DataLossError(
+        "it may hold the last copy of some writes, and cannot be moved to kept/: " + error);
+    keep.retry_at = context_.env.clock.Now() + kKeepingPause;
+    return;
+  }
+  if (kept->has_value()) {
+    LogKept(**kept, context_.env.logger);
+    kept_.push_back(**kept);
+  }
+  const bool is_removed = keep.description.is_removed;
+  keeping_.erase(shard);
+  if (is_removed) return RemoveKept(shard);
+  failed_.at(shard).why = absl::DataLossError("it was moved to kept/, and must be replaced");
+  if (context_.log.Recall(shard)->group.suspect) return;
+  context_.log.Enqueue(shard, storage::SuspectRecord(), [] {});
+  context_.host.ScheduleTurn();
+}
+
+void ReplicaTable::RemoveKept(ShardId shard) {
+  const FailedReplica failed = std::move(failed_.extract(shard).mapped());
+  WriteTombstone(shard, failed.replica, failed.generations);
+}
+
+void ReplicaTable::ListKept() {
+  list_kept_at_.reset();
+  auto listed = std::make_shared<absl::StatusOr<std::vector<storage::KeptReplica>>>();
+  cleanup_.Run([&disk = context_.env.disk, &data_dir = context_.options.data_dir,
+                listed] { *listed = storage::ListKeptReplicas(disk, data_dir); },
+               lifetime_.Guard([this, listed, number = ++kept_listings_] {
+                 // An earlier listing may lack the replica that was kept last.
+                 if (number == kept_listings_) OnKeptListed(std::move(*listed));
+               }));
+}
+
+void ReplicaTable::OnKeptListed(absl::StatusOr<std::vector<storage::KeptReplica>> listed) {
+  if (listed.ok()) kept_ = *std::move(listed);
+  if (!listed.ok() || !kept_.empty()) list_kept_at_ = context_.env.clock.Now() + kKeepingPause;
+}
+
+void ReplicaTable::FindKept() {
+  OnKeptListed(storage::ListKeptReplicas(context_.env.disk, context_.options.data_dir));
+  for (const storage::KeptReplica& kept : kept_) {
+    LogKept(kept, context_.env.logger);
+    // The last process may have ended before it wrote the tombstone.
+    const storage::KeptDescription& was = kept.description;
+    if (was.is_removed && failed_.contains(was.shard) && Holds(was.shard, was.replica))
+      RemoveKept(was.shard);
+  }
+}
+
+}  // namespace flotilla::node
