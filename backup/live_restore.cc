@@ -8,13 +8,11 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
-#include "backup/collection_reader.h"
 #include "backup/hint.h"
 #include "backup/restore.h"
 #include "base/limit.h"
 #include "base/status_macros.h"
 #include "kv/expiry.h"
-#include "kv/read.h"
 #include "kv/rows/rows.h"
 
 namespace flotilla::backup {
@@ -24,8 +22,6 @@ namespace {
 FLOTILLA_LIMIT(size_t, kKeysInFlightMax, 512, 1);
 FLOTILLA_LIMIT(size_t, kKeyBytesInFlightMax, 16 << 20, 1);
 FLOTILLA_LIMIT(size_t, kLargeCollectionBytes, 1 << 20, 16);
-// The fields of a hash keep their order within a page.
-FLOTILLA_LIMIT(size_t, kFirstRestoredPage, 10'000, 1);
 
 std::string NameInMessage(uint32_t database, std::string_view key) {
   constexpr size_t kShownBytes = 100;
@@ -41,32 +37,13 @@ struct KeyInBackup {
   const kv::DataRow& row;
 };
 
-absl::Status VisitElements(const KeyInBackup& source, const ElementVisitor& visit) {
-  const auto run = [&](const auto& commands) -> absl::StatusOr<std::vector<Reply>> {
-    const kv::ReadRequest read{
-        .keyspace = source.database,
-        .operation = kv::redis::ReadCall{{.commands = commands, .is_transaction = true}},
-        .ignores_locks = true};
-    // The limit on keys may have been lowered since this one was written.
-    kv::AppliedState state = source.shard.applied();
-    state.limits = kv::Limits();
-    FLOTILLA_ASSIGN_OR_RETURN(kv::ReadResult result,
-                              kv::ExecuteRead(source.shard.rows(), state, read));
-    std::vector<Reply> replies;
-    for (std::optional<kv::Row>& row : result.rows) {
-      FLOTILLA_ASSIGN_OR_RETURN(replies.emplace_back(), ParseReply(std::move(row->value)));
-    }
-    return replies;
-  };
-  return CollectionReader(std::string(source.key), source.row.type, kFirstRestoredPage)
-      .ReadRest(run, visit);
-}
+// Visits the keys to restore, and tells how many shards are done.
+using KeySource = std::function<absl::Status(const RestoreOptions&, BackupKeyVisitor)>;
 
 class LiveRestorer {
  public:
-  LiveRestorer(const Catalog& catalog, const Workshop& workshop, const KeyWriters& writers,
-               const LiveRestoreOptions& options)
-      : catalog_(catalog), workshop_(workshop), writers_(writers), options_(options) {}
+  LiveRestorer(KeySource keys, const KeyWriters& writers, const LiveRestoreOptions& options)
+      : keys_(std::move(keys)), writers_(writers), options_(options) {}
 
   absl::StatusOr<LiveRestoreProgress> Run() {
     if (options_.new_prefix.size() > options_.prefix.size()) {
@@ -101,7 +78,7 @@ class LiveRestorer {
       if (options_.database.value_or(database) != database) return absl::OkStatus();
       return visit(shard, database, key, row);
     };
-    return VisitKeys(catalog_, workshop_, source, visit_chosen);
+    return keys_(source, visit_chosen);
   }
 
   std::string NewKey(std::string_view key) const {
@@ -177,10 +154,11 @@ class LiveRestorer {
       }
     }
     writer->BeginCollection(key, row.type);
-    FLOTILLA_RETURN_IF_ERROR(VisitElements(source, [&](Element element) {
-      element_bytes_ += ElementBytes(element);
-      return writer->AddElement(std::move(element));
-    }));
+    FLOTILLA_RETURN_IF_ERROR(
+        source.shard.ForEachElement(source.database, source.key, row.type, [&](Element element) {
+          element_bytes_ += ElementBytes(element);
+          return writer->AddElement(std::move(element));
+        }));
     ttl = RemainingTtl(row);
     if (ttl.has_value()) return writer->FinishCollection(*ttl);
     writer->DiscardCollection();
@@ -200,8 +178,7 @@ class LiveRestorer {
     return absl::OkStatus();
   }
 
-  const Catalog& catalog_;
-  const Workshop& workshop_;
+  const KeySource keys_;
   const KeyWriters& writers_;
   const LiveRestoreOptions& options_;
   std::deque<InFlight> in_flight_;
@@ -215,7 +192,21 @@ class LiveRestorer {
 absl::StatusOr<LiveRestoreProgress> RestoreLive(const Catalog& catalog, const Workshop& workshop,
                                                 const KeyWriters& writers,
                                                 const LiveRestoreOptions& options) {
-  return LiveRestorer(catalog, workshop, writers, options).Run();
+  const auto keys = [&](const RestoreOptions& source, BackupKeyVisitor visit) {
+    return VisitKeys(catalog, workshop, source, visit);
+  };
+  return LiveRestorer(keys, writers, options).Run();
+}
+
+absl::StatusOr<LiveRestoreProgress> RestoreLive(const RebuiltShard& shard,
+                                                const KeyWriters& writers,
+                                                const LiveRestoreOptions& options) {
+  const auto keys = [&](const RestoreOptions& source, BackupKeyVisitor visit) {
+    return shard.ForEachKey(source.prefix, [&](uint32_t database, auto key, const auto& row) {
+      return visit(shard, database, key, row);
+    });
+  };
+  return LiveRestorer(keys, writers, options).Run();
 }
 
 }  // namespace flotilla::backup

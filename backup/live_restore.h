@@ -49,6 +49,10 @@ using KeyWriters = std::function<absl::StatusOr<KeyWriter*>(uint32_t database)>;
 absl::StatusOr<LiveRestoreProgress> RestoreLive(const Catalog& catalog, const Workshop& workshop,
                                                 const KeyWriters& writers,
                                                 const LiveRestoreOptions& options);
+// The same for the keys of one shard. It ignores `options.time`.
+absl::StatusOr<LiveRestoreProgress> RestoreLive(const RebuiltShard& shard,
+                                                const KeyWriters& writers,
+                                                const LiveRestoreOptions& options);
 
 }  // namespace flotilla::backup
 

@@ -3,15 +3,26 @@
 #include <optional>
 #include <vector>
 
+#include "backup/collection_reader.h"
 #include "backup/files.h"
 #include "backup/hint.h"
 #include "base/bytes.h"
 #include "base/check.h"
+#include "base/limit.h"
 #include "base/status_macros.h"
 #include "kv/command.h"
+#include "kv/read.h"
 #include "storage/durable_dir.h"
+#include "storage/snapshot/kept_replica.h"
 
 namespace flotilla::backup {
+
+namespace {
+
+// The fields of a hash keep their order within a page.
+FLOTILLA_LIMIT(size_t, kFirstRestoredPage, 10'000, 1);
+
+}  // namespace
 
 absl::StatusOr<std::unique_ptr<RebuiltShard>> RebuiltShard::Make(const Workshop& workshop,
                                                                  const Recipe& recipe) {
@@ -32,6 +43,27 @@ absl::StatusOr<std::unique_ptr<RebuiltShard>> RebuiltShard::Make(const Workshop&
   return shard;
 }
 
+absl::StatusOr<std::unique_ptr<RebuiltShard>> RebuiltShard::FromKept(const Workshop& workshop,
+                                                                     const std::string& dir) {
+  FLOTILLA_ASSIGN_OR_RETURN(const storage::KeptDescription kept,
+                            storage::ReadKeptDescription(workshop.disk, dir));
+  FLOTILLA_RETURN_IF_ERROR(storage::CreateEmptyDir(workshop.disk, workshop.dir));
+  std::unique_ptr<RebuiltShard> shard(new RebuiltShard(workshop, kept.shard));
+  FLOTILLA_RETURN_IF_ERROR(shard->OpenKept(dir, kept.engine_note));
+  // The last entries may have been acknowledged without this replica's knowledge.
+  for (LogIndex first = kept.first_index; first <= kept.last_index;) {
+    FLOTILLA_ASSIGN_OR_RETURN(std::vector<raft::Entry> entries,
+                              storage::ReadKeptEntries(workshop.disk, dir, first));
+    first = entries.back().index.next();
+    const LogIndex applied = shard->applied().index;
+    std::erase_if(entries, [applied](const raft::Entry& one) { return one.index <= applied; });
+    FLOTILLA_RETURN_IF_ERROR(shard->Apply(entries));
+  }
+  Commits commits;
+  FLOTILLA_RETURN_IF_ERROR(shard->FinishTransactions(commits));
+  return shard;
+}
+
 RebuiltShard::~RebuiltShard() {
   engine_.reset();
   // Both hold only what was made from the backup's files, which stay. What cannot be removed here
@@ -43,16 +75,34 @@ RebuiltShard::~RebuiltShard() {
 absl::Status RebuiltShard::Open(const Base& checkpoint) {
   for (const storage::SnapshotFile& table : checkpoint.manifest.files) {
     FLOTILLA_ASSIGN_OR_RETURN(const std::string bytes, ReadTable(workshop_.store, table));
-    FLOTILLA_ASSIGN_OR_RETURN(
-        const std::unique_ptr<File> file,
-        workshop_.disk.Open(JoinPath(workshop_.dir, table.name), OpenMode::kCreate));
-    FLOTILLA_RETURN_IF_ERROR(file->Write(0, bytes));
-    FLOTILLA_RETURN_IF_ERROR(file->Close());
+    FLOTILLA_RETURN_IF_ERROR(AddFile(table.name, bytes));
   }
   FLOTILLA_ASSIGN_OR_RETURN(engine_,
                             workshop_.engines.Open(workshop_.dir, checkpoint.manifest.engine_note,
                                                    /*create=*/false));
   return absl::OkStatus();
+}
+
+// Opening an engine changes its files, and these may be the last copy.
+absl::Status RebuiltShard::OpenKept(const std::string& dir, const std::string& engine_note) {
+  const std::string state = storage::KeptStatePath(dir);
+  FLOTILLA_ASSIGN_OR_RETURN(const std::vector<std::string> names, workshop_.disk.List(state));
+  for (const std::string& name : names) {
+    FLOTILLA_ASSIGN_OR_RETURN(const std::string bytes,
+                              ReadWholeFile(workshop_.disk, JoinPath(state, name)));
+    FLOTILLA_RETURN_IF_ERROR(AddFile(name, bytes));
+  }
+  FLOTILLA_ASSIGN_OR_RETURN(engine_,
+                            workshop_.engines.Open(workshop_.dir, engine_note, /*create=*/false));
+  FLOTILLA_ASSIGN_OR_RETURN(machine_, kv::StateMachine::Load(*engine_, shard_));
+  return absl::OkStatus();
+}
+
+absl::Status RebuiltShard::AddFile(const std::string& name, std::string_view bytes) {
+  FLOTILLA_ASSIGN_OR_RETURN(const std::unique_ptr<File> file,
+                            workshop_.disk.Open(JoinPath(workshop_.dir, name), OpenMode::kCreate));
+  FLOTILLA_RETURN_IF_ERROR(file->Write(0, bytes));
+  return file->Close();
 }
 
 absl::Status RebuiltShard::Replay(const Recipe::Leg& leg) {
@@ -153,6 +203,13 @@ absl::Status RebuiltShard::ForEachRow(std::string_view prefix, RowVisitor visit)
 }
 
 absl::Status RebuiltShard::ForEachKey(std::string_view prefix, KeyVisitor visit) const {
+  for (uint32_t database = 0; database < kv::kDatabaseCount; ++database)
+    FLOTILLA_RETURN_IF_ERROR(ForEachKeyIn(database, prefix, visit));
+  return absl::OkStatus();
+}
+
+absl::Status RebuiltShard::ForEachKeyIn(uint32_t database, std::string_view prefix,
+                                        KeyVisitor visit) const {
   const auto visit_row = [&](std::string_view row_key, std::string_view bytes) -> absl::Status {
     const std::string_view key = kv::UserKey(row_key);
     // A split leaves the other half's rows until they are swept.
@@ -164,9 +221,27 @@ absl::Status RebuiltShard::ForEachKey(std::string_view prefix, KeyVisitor visit)
                ? absl::OkStatus()
                : visit(kv::KeyspaceOfRow(row_key), key, row);
   };
-  for (uint32_t database = 0; database < kv::kDatabaseCount; ++database)
-    FLOTILLA_RETURN_IF_ERROR(ForEachRow(kv::DataRowKey(database, prefix), visit_row));
-  return absl::OkStatus();
+  return ForEachRow(kv::DataRowKey(database, prefix), visit_row);
+}
+
+absl::Status RebuiltShard::ForEachElement(uint32_t database, std::string_view key,
+                                          kv::ValueType type, const ElementVisitor& visit) const {
+  const auto run = [&](const auto& commands) -> absl::StatusOr<std::vector<Reply>> {
+    const kv::ReadRequest read{
+        .keyspace = database,
+        .operation = kv::redis::ReadCall{{.commands = commands, .is_transaction = true}},
+        .ignores_locks = true};
+    // The limit on keys may have been lowered since this one was written.
+    kv::AppliedState state = applied();
+    state.limits = kv::Limits();
+    FLOTILLA_ASSIGN_OR_RETURN(kv::ReadResult result, kv::ExecuteRead(rows(), state, read));
+    std::vector<Reply> replies;
+    for (std::optional<kv::Row>& row : result.rows) {
+      FLOTILLA_ASSIGN_OR_RETURN(replies.emplace_back(), ParseReply(std::move(row->value)));
+    }
+    return replies;
+  };
+  return CollectionReader(std::string(key), type, kFirstRestoredPage).ReadRest(run, visit);
 }
 
 }  // namespace flotilla::backup

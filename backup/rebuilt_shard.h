@@ -11,6 +11,7 @@
 
 #include "absl/functional/function_ref.h"
 #include "backup/catalog.h"
+#include "backup/element.h"
 #include "kv/rows/rows.h"
 #include "kv/state_machine.h"
 #include "storage/engine.h"
@@ -32,6 +33,10 @@ class RebuiltShard {
  public:
   static absl::StatusOr<std::unique_ptr<RebuiltShard>> Make(const Workshop& workshop,
                                                             const Recipe& recipe);
+  // Copies the replica that a node has kept in `dir`, and applies all entries of its log.
+  // kNotFound: there is none.
+  static absl::StatusOr<std::unique_ptr<RebuiltShard>> FromKept(const Workshop& workshop,
+                                                                const std::string& dir);
   // Removes the directory.
   ~RebuiltShard();
 
@@ -53,6 +58,10 @@ class RebuiltShard {
   // Visits the keys of all databases with that prefix that the shard owned, and that were
   // neither expired nor leased.
   absl::Status ForEachKey(std::string_view prefix, KeyVisitor visit) const;
+  absl::Status ForEachKeyIn(uint32_t database, std::string_view prefix, KeyVisitor visit) const;
+  // Visits the elements of a collection.
+  absl::Status ForEachElement(uint32_t database, std::string_view key, kv::ValueType type,
+                              const ElementVisitor& visit) const;
 
   // Makes a checkpoint of this state, once. Tables that take more than `bytes_max` are compacted.
   absl::StatusOr<Base> MakeCheckpoint(uint64_t bytes_max, const Waiter& wait);
@@ -62,6 +71,8 @@ class RebuiltShard {
   RebuiltShard(Workshop workshop, ShardId shard) : workshop_(std::move(workshop)), shard_(shard) {}
 
   absl::Status Open(const Base& checkpoint);
+  absl::Status OpenKept(const std::string& dir, const std::string& engine_note);
+  absl::Status AddFile(const std::string& name, std::string_view bytes);
   absl::Status Replay(const Recipe::Leg& leg);
   absl::Status Apply(std::span<const raft::Entry> entries);
   absl::Status Flush(const Waiter& wait);

@@ -12,6 +12,8 @@ flotilla_library(cli_commands
     backup/backup_errors.cc
     backup/backup_users.cc
     backup/grpc_backup_client.cc
+    backup/kept_commands.cc
+    backup/kept_diff.cc
     backup/new_dirs.cc
     backup/opened_backup.cc
     backup/scratch_dir.cc
@@ -106,6 +108,8 @@ flotilla_library(cli_commands
     backup/backup_errors.h
     backup/backup_users.h
     backup/grpc_backup_client.h
+    backup/kept_commands.h
+    backup/kept_diff.h
     backup/new_dirs.h
     backup/opened_backup.h
     backup/scratch_dir.h

@@ -1,8 +1,9 @@
-// Declares the commands under `flotilla backup`.
+// Declares the commands under `flotilla backup` and `flotilla kept`.
 #include <filesystem>
 #include <system_error>
 
 #include "cli/backup/backup_commands.h"
+#include "cli/backup/kept_commands.h"
 #include "cli/command_tree.h"
 #include "cli/option_kinds.h"
 
@@ -17,7 +18,7 @@ std::string RefuseUrl(const std::string& place) {
   return "a URL is not supported; name a local path, or use - and a pipe";
 }
 
-void AddScratch(CLI::App& command, BackupArguments& given) {
+void AddScratch(CLI::App& command, auto& given) {
   command
       .add_option("--scratch", given.scratch,
                   "Directory for temporary files (default: TMPDIR or /var/tmp)")
@@ -124,6 +125,35 @@ void AddBackup(CommandTree& tree, const char* group) {
                    RunBackupRestore),
       *given);
   AddBackupPrune(tree, *backup, given);
+}
+
+void AddKept(CommandTree& tree, const char* group) {
+  CLI::App* kept = CommandTree::Add(tree.app(), "kept",
+                                    "Inspect and restore replicas that a node has kept", group);
+  kept->require_subcommand(1);
+  const auto given = std::make_shared<KeptArguments>();
+  const auto add = [&](const char* name, const char* description, auto run) {
+    CLI::App* added = tree.AddAdminCommand(*kept, name, description);
+    const char* const what = run == RunKeptList ? "The node's data directory"
+                                                : "A kept replica, as flotilla kept list shows it";
+    added->add_option("directory", given->dir, what)->required()->type_name("DIR");
+    tree.OnRun(added, run, given);
+    if (run == RunKeptList || run == RunKeptDiscard) return added;
+    added->add_option("--prefix", given->prefix, "Only the keys that begin with this prefix")
+        ->type_name("PREFIX");
+    AddScratch(*added, *given);
+    return added;
+  };
+  add("list", "List the replicas that a node has kept", RunKeptList);
+  add("export", "Print the keys of a kept replica, in the format of flotilla export",
+      RunKeptExport);
+  add("diff", "List the keys in which a kept replica and the cluster differ", RunKeptDiff);
+  CLI::App* restore =
+      add("restore", "Write the keys of a kept replica into the cluster", RunKeptRestore);
+  restore->add_flag("--overwrite", given->overwrite,
+                    "Replace existing keys instead of skipping them");
+  restore->add_flag("--dry-run", given->dry_run, "Count what would be restored, and write nothing");
+  add("discard", "Delete a kept replica for good", RunKeptDiscard);
 }
 
 }  // namespace flotilla::cli

@@ -78,6 +78,7 @@ CommandLine::CommandLine(Context& context, std::vector<std::string> args)
   AddShards();
   AddSteps();
   AddBackup(*this, kOperations);
+  AddKept(*this, kOperations);
   AddDebug();
   AddSecurity(*this);
   AddHelpAndVersion();

@@ -75,6 +75,7 @@ void AddCoordination(CommandTree& tree);
 // Adds the options for credentials, and the commands cert, auth, user and role.
 void AddSecurity(CommandTree& tree);
 void AddBackup(CommandTree& tree, const char* group);
+void AddKept(CommandTree& tree, const char* group);
 void AddCopy(CommandTree& tree, const char* group);
 
 // Add the options of import and export. The arguments outlive the parsing.

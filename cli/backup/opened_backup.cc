@@ -41,6 +41,14 @@ absl::StatusOr<std::unique_ptr<OpenedBackup>> OpenedBackup::Open(const std::stri
                           "check the path, and that flotilla backup create has finished");
 }
 
+absl::StatusOr<std::unique_ptr<OpenedBackup>> OpenedBackup::WithoutCatalog(
+    const std::string& dir, const std::string& scratch) {
+  std::unique_ptr<OpenedBackup> opened(new OpenedBackup());
+  FLOTILLA_ASSIGN_OR_RETURN(opened->scratch_, ScratchDir::Make(scratch));
+  opened->store_.emplace(opened->disk_, dir);
+  return opened;
+}
+
 absl::Status OpenedBackup::OpenStore(const std::string& source, std::istream& in) {
   std::error_code unknown;
   if (source != "-" && std::filesystem::is_directory(source, unknown)) {

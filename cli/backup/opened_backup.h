@@ -24,6 +24,9 @@ class OpenedBackup {
   static absl::StatusOr<std::unique_ptr<OpenedBackup>> Open(const std::string& source,
                                                             std::istream& in,
                                                             const std::string& scratch);
+  // For a directory that is no backup, where only the workshop is of use.
+  static absl::StatusOr<std::unique_ptr<OpenedBackup>> WithoutCatalog(const std::string& dir,
+                                                                      const std::string& scratch);
 
   const backup::Catalog& catalog() const { return catalog_; }
   backup::Workshop workshop() {

@@ -199,31 +199,18 @@ class Exporter {
     }
     if (absl::IsNotFound(start.status()) && !IsFromCluster(start.status())) return absl::OkStatus();
     FLOTILLA_RETURN_IF_ERROR(start.status());
-    CollectionPart part{.type = static_cast<kv::ValueType>(entry.value_type), .has_more = true};
-    size_t bytes = 0;
-    const auto write_part = [&] {
+    const auto type = static_cast<kv::ValueType>(entry.value_type);
+    CollectionParts parts(type, [&](const CollectionPart& part) {
       return ToAbsl(Write(writer_.Add(entry.key, part, start->expire_time_ms)));
-    };
-    const auto add = [&](backup::Element element) {
-      if (bytes >= backup::kCollectionPartBytes) {
-        FLOTILLA_RETURN_IF_ERROR(write_part());
-        part.elements.clear();
-        ++part.number;
-        bytes = 0;
-      }
-      bytes += backup::ElementBytes(element);
-      part.elements.push_back(std::move(element));
-      return absl::OkStatus();
-    };
+    });
+    const auto add = std::bind_front(&CollectionParts::Add, &parts);
     if (start->page.is_last) {
       for (backup::Element& element : start->page.elements)
         FLOTILLA_RETURN_IF_ERROR(add(std::move(element)));
     } else {
-      FLOTILLA_RETURN_IF_ERROR(
-          ReadCollection(*client_, entry.key, part.type, redis_options(), add));
+      FLOTILLA_RETURN_IF_ERROR(ReadCollection(*client_, entry.key, type, redis_options(), add));
     }
-    part.has_more = false;
-    return write_part();
+    return parts.Finish();
   }
 
   // The scan stands still during a large collection, and a slow output may take minutes for one

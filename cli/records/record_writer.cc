@@ -1,5 +1,6 @@
 #include "cli/records/record_writer.h"
 
+#include "base/status_macros.h"
 #include "cli/io/text_encoding.h"
 #include "cli/records/export_marks.h"
 
@@ -58,6 +59,23 @@ std::string RecordWriter::End(bool whole) const {
     return whole ? std::string(kBeforeCount).append(count).append(kAfterCount) + '\n' : "";
   if (records_ == 0) return "";
   return whole ? "," + ToJson(kCountField) + ":" + count + "}\n" : "}\n";
+}
+
+absl::Status CollectionParts::Add(backup::Element element) {
+  if (bytes_ >= backup::kCollectionPartBytes) {
+    FLOTILLA_RETURN_IF_ERROR(write_(part_));
+    part_.elements.clear();
+    ++part_.number;
+    bytes_ = 0;
+  }
+  bytes_ += backup::ElementBytes(element);
+  part_.elements.push_back(std::move(element));
+  return absl::OkStatus();
+}
+
+absl::Status CollectionParts::Finish() {
+  part_.has_more = false;
+  return write_(part_);
 }
 
 }  // namespace flotilla::cli

@@ -3,8 +3,10 @@
 #define FLOTILLA_CLI_RECORDS_RECORD_WRITER_H_
 
 #include <cstdint>
+#include <functional>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "cli/records/record.h"
 
@@ -33,6 +35,24 @@ class RecordWriter {
   const bool counted_;
   uint32_t database_ = 0;
   uint64_t records_ = 0;
+};
+
+// Divides the elements of a collection into the parts that an export writes.
+class CollectionParts {
+ public:
+  using Write = std::function<absl::Status(const CollectionPart& part)>;
+
+  CollectionParts(kv::ValueType type, Write write)
+      : part_{.type = type, .has_more = true}, write_(std::move(write)) {}
+
+  absl::Status Add(backup::Element element);
+  // Writes the last part.
+  absl::Status Finish();
+
+ private:
+  CollectionPart part_;
+  size_t bytes_ = 0;
+  const Write write_;
 };
 
 }  // namespace flotilla::cli

@@ -99,7 +99,7 @@ ROOMS = {
         "records": "io",
         "certs": "",
         "commands": "certs io records",
-        "backup": "io",
+        "backup": "io records",
         "bundle": "io commands",
         "coordination": "io",
         "copy": "io coordination",

@@ -1,0 +1,113 @@
+"""A machine returns from an old snapshot, and elects a leader with a node that had been away."""
+
+import json
+import pathlib
+import re
+import shutil
+import signal
+from collections.abc import Callable
+
+import pytest
+import redis
+
+from chaos.clusters.grpc_cluster import GrpcCluster
+from chaos.clusters.node import Node, wait_until_ready
+from chaos.clusters.processes import wait_until
+from resp import add_redis_ports
+from shell import Shell
+
+
+def metric(node: Node, name: str) -> float:
+    page = node.get_page("/metrics")[1]
+    return float(re.findall(rf"^{re.escape(name)} (\S+)$", page, re.MULTILINE)[0])
+
+
+def problems(shell: Shell) -> list[dict[str, str]]:
+    return json.loads(shell.run("flotilla cluster health --json || true").stdout)["problems"]
+
+
+def write_the_lost_keys(node: Node) -> None:
+    with redis.Redis(*node.redis.rsplit(":", 1)) as store:
+        store.set("changed", "new")
+        store.delete("deleted")
+        store.rpush("queue", "a", "b")
+        store.hset("hash", mapping={"f": "1", "g": "2"})
+        store.set("expiring", "1", ex=3600)
+    with redis.Redis(*node.redis.rsplit(":", 1), db=3) as store:
+        store.set("elsewhere", "1")
+
+
+@pytest.mark.parametrize("witness_leaves", ["stopped", "frozen"])
+def test_the_only_copy_of_lost_writes_is_kept_and_can_be_put_back(
+        make_cluster: Callable[..., GrpcCluster], program: pathlib.Path, tmp_path: pathlib.Path,
+        witness_leaves: str) -> None:
+    cluster = make_cluster(3, ["--shards=1", "--balance=false"])
+    add_redis_ports(cluster)
+    restored, witness, absent = cluster.nodes
+    cluster.start()
+    shell = Shell(program, restored, tmp_path)
+    shell.run("for key in changed deleted same; do flotilla put $key old || exit; done")
+    absent.terminate()
+    restored.terminate()
+    shutil.copytree(restored.data, tmp_path / "snapshot")
+    wait_until_ready([restored.start(), witness])
+    shell.run("flotilla get same")
+    write_the_lost_keys(witness)
+    commit = cluster.leader().status().replicas[0].commit_index
+    wait_until(lambda: witness.status().replicas[0].commit_index >= commit, "it is committed")
+
+    if witness_leaves == "frozen":
+        witness.process.send_signal(signal.SIGSTOP)
+    else:
+        witness.terminate()
+    restored.kill()
+    shutil.rmtree(restored.data)
+    (tmp_path / "snapshot").rename(restored.data)
+    wait_until_ready([restored.start(), absent.start()])
+    shell.run("flotilla put later 1")
+    if witness_leaves == "frozen":
+        witness.process.send_signal(signal.SIGCONT)
+    else:
+        witness.start()
+
+    wait_until(lambda: {each["kind"] for each in problems(shell)} == {"writes_may_be_missing"},
+               "the shard is whole again, and only the alarm is left")
+    kept = witness.data / "kept/1-1"
+    assert any(f"flotilla kept diff {kept}" in each["text"] for each in problems(shell))
+    witness.kill()
+    wait_until_ready([witness.start()])
+    assert metric(witness, 'flotilla_replicas_contradicted{shard="1"}') == 1
+    assert f"{kept}\t1\tcontradicted\t" in shell.run(f"flotilla kept list {witness.data}").stdout
+
+    exported = map(json.loads, shell.run(f"flotilla kept export {kept}").stdout.splitlines())
+    assert {row["key"]: row.get("value") or row.get("list") for row in exported} == {
+        "changed": "new", "same": "old", "queue": ["a", "b"], "hash": None, "expiring": "1",
+        "elsewhere": "1"}
+    assert shell.run(f"flotilla kept diff {kept}", code=3).stdout.splitlines() == [
+        "different\t0\tchanged", "only_served\t0\tdeleted", "only_kept\t0\texpiring",
+        "only_kept\t0\thash", "only_served\t0\tlater", "only_kept\t0\tqueue",
+        "only_kept\t3\telsewhere"]
+
+    shell.run(f"flotilla kept restore {kept}")
+    assert shell.run("flotilla get changed").stdout.strip() == "old"
+    shell.run(f"flotilla kept restore {kept} --overwrite --prefix changed")
+    shell.run("flotilla del deleted && flotilla del later")
+    assert shell.run(f"flotilla kept diff {kept}").stdout == ""
+
+    assert "not a kept replica" in shell.run(f"flotilla kept discard {witness.data}", 3).stderr
+    shell.run(f"flotilla kept list {witness.data} -o plain | cut -f1 | "
+              "xargs -n1 flotilla kept discard")
+    wait_until(lambda: not problems(shell), "the cluster is healthy")
+    wait_until(lambda: metric(witness, "flotilla_replicas_kept") == 0, "the gauge is back at 0")
+
+
+def test_a_start_deletes_no_state_while_the_one_that_the_log_names_is_missing(
+        make_cluster: Callable[..., GrpcCluster]) -> None:
+    """The log may be older than the directory shards/, if the two are on different volumes."""
+    node = make_cluster(1, ["--shards=1"]).start().nodes[0]
+    node.terminate()
+    (named,) = (node.data / "shards/1").iterdir()
+    newer = named.rename(named.with_name("99"))
+    node.start()
+    wait_until(lambda: node.has_logged("replica_failed"), "the replica has failed")
+    assert (newer / "CURRENT").exists()
