@@ -305,6 +305,7 @@ flotilla_library(simulation_all
     worlds.cc
     cluster/healing_cluster.cc
     cluster/moving_world.cc
+    rollback/rollback_world.cc
     scrub/row_damage.cc
     scrub/scrub_world.cc
     upgrade/newer_requests.cc
@@ -316,6 +317,7 @@ flotilla_library(simulation_all
     worlds.h
     cluster/healing_cluster.h
     cluster/moving_world.h
+    rollback/rollback_world.h
     scrub/row_damage.h
     scrub/scrub_world.h
     upgrade/newer_requests.h
