@@ -133,7 +133,8 @@ void ReplicaTable::RunChild(ReplicaStart start, ShardId parent, bool campaign) {
   // The child may have begun empty while the parent's replica was away. It gets a snapshot then.
   if (IsSettled(child, start.raft.self.replica) || !starting_.emplace(child, nullptr).second) {
     context_.retired.Close(start.state.dir, std::move(start.state.engine));
-    context_.retired.RemoveDir(std::move(start.state.dir));
+    // It is a copy of the parent's rows, and the child's other members have theirs.
+    context_.retired.RemoveDir(context_.PathOfUnnamed(child, start.generation));
     context_.host.RequestTurn(parent);
     return;
   }
@@ -243,11 +244,10 @@ void ReplicaTable::WriteTombstone(ShardId shard, ReplicaId replica,
 }
 
 void ReplicaTable::RemoveStates(ShardId shard, const std::vector<Generation>& generations) {
-  const std::optional<storage::RecalledGroup> named = context_.log.Recall(shard);
   for (const Generation generation : generations) {
-    if (generation.is_none()) continue;
-    FLOTILLA_CHECK(!named.has_value() || named->group.generation != generation);
-    context_.retired.RemoveDir(context_.dir.GenerationPath(shard, generation));
+    if (!generation.is_none()) {
+      context_.retired.RemoveDir(context_.PathOfUnnamed(shard, generation));
+    }
   }
 }
 

@@ -149,7 +149,7 @@ void SnapshotInstaller::OnSnapshotDurable(Generation replaced) {
   shared_.RequestTurn();
   // The new state is durable, and Install has checked that it has all entries of the old one.
   if (!replaced.is_none()) {
-    context_.retired.RemoveDir(context_.dir.GenerationPath(shared_.shard, replaced));
+    context_.retired.RemoveDir(context_.PathOfUnnamed(shared_.shard, replaced));
   }
 }
 

@@ -122,7 +122,7 @@ void Applier::DropDraft(Generation generation, std::unique_ptr<ChildDraft> taken
         [drafting = drafts_.at(generation), &disk] {
           drafting->draft.reset();
           drafting->opened = absl::CancelledError();
-          // The next start removes any leftovers.
+          // The parent has all rows of a draft. The next start removes any leftovers.
           (void)disk.RemoveTree(drafting->dir);
         },
         lifetime_.Guard([this, generation] { drafts_.erase(generation); }));

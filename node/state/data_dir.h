@@ -72,7 +72,7 @@ class DataDir {
   std::vector<Generation> GenerationsOf(ShardId shard) const;
 
   // Deletes every generation of every shard except the named ones: what a crash left behind in the
-  // middle of an installation or a checkpoint.
+  // middle of an installation or a checkpoint. The caller must name all that may be a last copy.
   absl::Status RemoveUnnamedGenerations(
       const std::vector<std::pair<ShardId, Generation>>& live) const;
   // The same for one shard.

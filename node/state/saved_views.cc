@@ -80,6 +80,7 @@ std::vector<SavedViews::View> SavedViews::Load() {
       views.push_back(loaded_[dir] = std::make_shared<PinnedView>(*std::move(view)));
     } else {
       LogLoss(dir, view.status());
+      // A view is only an earlier state of a replica, for a read that can begin again.
       retired_.RemoveDir(dir);
     }
   }

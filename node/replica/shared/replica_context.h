@@ -5,8 +5,10 @@
 #include <algorithm>
 #include <functional>
 #include <optional>
+#include <string>
 #include <utility>
 
+#include "base/check.h"
 #include "base/clock.h"
 #include "base/disk.h"
 #include "base/executor.h"
@@ -127,6 +129,13 @@ struct ReplicaContext {
   Generation next_generation{1};
 
   Generation NewGeneration() { return std::exchange(next_generation, next_generation.next()); }
+  // Returns the path of a state that is about to be deleted. The log must not name it, so it has
+  // never had acknowledged entries of its own, or a durable record has replaced it.
+  std::string PathOfUnnamed(ShardId shard, Generation generation) const {
+    const std::optional<storage::RecalledGroup> recalled = log.Recall(shard);
+    FLOTILLA_CHECK(!recalled.has_value() || recalled->group.generation != generation);
+    return dir.GenerationPath(shard, generation);
+  }
   // Whether writes are refused for want of space.
   bool LacksSpace() const { return node.disk_low || log.Status().disk_full; }
   // The free space that a snapshot or a split may take.

@@ -101,7 +101,7 @@ void SnapshotReceiver::StartWriting() {
     Answer(SnapshotAnswer::Kind::kContinue);
     return;
   }
-  const std::string dir = context_.dir.GenerationPath(group_, transfer_->generation);
+  const std::string dir = context_.PathOfUnnamed(group_, transfer_->generation);
   transfer_->writer =
       std::make_shared<storage::SnapshotWriter>(context_.env.disk, dir, transfer_->manifest);
   auto status = std::make_shared<absl::Status>();
@@ -216,7 +216,7 @@ void SnapshotReceiver::Discard(SnapshotAnswer::Kind kind) {
 
 // Runs after pending writes to the directory. On failure the next start removes it.
 void SnapshotReceiver::RemoveDir() {
-  leaving_.Remove(context_.dir.GenerationPath(group_, transfer_->generation), *bulk_);
+  leaving_.Remove(context_.PathOfUnnamed(group_, transfer_->generation), *bulk_);
 }
 
 }  // namespace flotilla::node

@@ -55,7 +55,7 @@ class Bootstrap : public std::enable_shared_from_this<Bootstrap> {
             ReplicaStarted done)
       : state_(BootstrapState(descriptor, context)),
         generation_(context.NewGeneration()),
-        dir_(context.dir.GenerationPath(descriptor.shard, generation_)),
+        dir_(context.PathOfUnnamed(descriptor.shard, generation_)),
         context_(context),
         done_(std::move(done)),
         sequence_(
