@@ -248,8 +248,12 @@ void Replica::Abstain() {
 // Every replica asks for a read index now and then. That index covers all committed entries, and
 // so those that were committed on the word of this replica's lost log.
 void Replica::VoteAgainIfCaughtUp() {
-  if (!abstains_until_.has_value() || abstains_until_->is_none()) return;
-  if (shared_.core.applied() < *abstains_until_) return;
+  if (!abstains_until_.has_value()) return;
+  const bool has_caught_up =
+      !abstains_until_->is_none() && shared_.core.applied() >= *abstains_until_;
+  // Once the log has forked, the members that it contradicts will not lead it, and its own side may
+  // need its vote.
+  if (!has_caught_up && history_check_.contradicted_by().is_none()) return;
   abstains_until_.reset();
   shared_.core.SetAbstains(false);
   context_.host.OnCaughtUp(shared_.shard);
