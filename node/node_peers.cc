@@ -24,6 +24,17 @@ bool IsAboutVotes(const raft::Message& message) {
          std::holds_alternative<raft::VoteResponse>(message.body);
 }
 
+void DeliverSnapshotItem(ReplicaTable& replicas, PeerItem& item) {
+  if (auto* offer = std::get_if<SnapshotOffer>(&item)) {
+    if (Replica* replica = replicas.Find(offer->group)) replica->installer().OnOffer(*offer);
+  } else if (auto* data = std::get_if<SnapshotData>(&item)) {
+    const ShardId group = data->group;
+    if (Replica* replica = replicas.Find(group)) replica->installer().OnData(std::move(*data));
+  } else if (auto* answer = std::get_if<SnapshotAnswer>(&item)) {
+    if (Replica* replica = replicas.Find(answer->group)) replica->OnSnapshotAnswer(*answer);
+  }
+}
+
 }  // namespace
 
 void NodeImpl::OnJoined() {
@@ -204,13 +215,6 @@ void NodeImpl::Deliver(NodeId from, PeerItem item) {
   } else if (auto* answered = std::get_if<ReadAnswer>(&item)) {
     locator_->NoteLeader(answered->reply.error);
     forwarder_.OnAnswer(std::move(*answered));
-  } else if (auto* offer = std::get_if<SnapshotOffer>(&item)) {
-    if (Replica* replica = replicas_->Find(offer->group)) replica->installer().OnOffer(*offer);
-  } else if (auto* data = std::get_if<SnapshotData>(&item)) {
-    const ShardId group = data->group;
-    if (Replica* replica = replicas_->Find(group)) replica->installer().OnData(std::move(*data));
-  } else if (auto* answer = std::get_if<SnapshotAnswer>(&item)) {
-    if (Replica* replica = replicas_->Find(answer->group)) replica->OnSnapshotAnswer(*answer);
   } else if (auto* repair = std::get_if<RepairRequest>(&item)) {
     Replica* replica = replicas_->Find(repair->group);
     if (replica != nullptr && repair->failed.node == from) {
@@ -248,6 +252,7 @@ void NodeImpl::Deliver(NodeId from, PeerItem item) {
   } else if (auto* heard = std::get_if<BroadcastAnswer>(&item)) {
     broadcaster_.OnAnswer(from, std::move(*heard));
   } else {
+    DeliverSnapshotItem(*replicas_, item);
     DeliverReading(from, item);
   }
 }

@@ -32,7 +32,8 @@ FIXED = {
         kUserFollows kYearMs call_info.kLongest recovery_marks.kStep recovery_marks.kStepsMax
         secrets.kPasses session_merge.kAnswerBytesMax kMaxListedNodes kOpenCallBytes
         kParsedFieldBytes kTicketBytesMax kTicketParts kAllShards kDatabaseCount
-        kSafeEntryBytes kTtlOfAbsentKey kSignBit kStoredScoreBytes kTreeFieldExtraBytes kTermsMax""",
+        kSafeEntryBytes kTtlOfAbsentKey kSignBit kStoredScoreBytes kTreeFieldExtraBytes
+        kTermsMax""",
     "dictated by Redis, Lua or LevelDB": """
         kAlwaysGrantedBytes kBlockStartBytes kBulkBytesBeforeLogin kBulkBytesMax
         kBytesHashedAsInRedis kLevel0BehindFiles kLevel0SlowdownFiles kLevel0StopFiles
