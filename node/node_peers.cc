@@ -59,7 +59,9 @@ void NodeImpl::OnClusterVersion(uint32_t version) {
 }
 
 void NodeImpl::OnWentBack() {
-  for (const auto& [shard, replica] : replicas_->running()) replica->Abstain();
+  for (const auto& [shard, replica] : replicas_->running()) {
+    replica->Abstain(rollback_->was_resumed());
+  }
 }
 
 void NodeImpl::OnWitnessesHeard() {

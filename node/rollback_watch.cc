@@ -79,6 +79,7 @@ bool RollbackWatch::OnOwnSpan(NodeId witness, const LogSpan& seen) {
   const bool is_resumed = seen.process == current.process && seen.last > current.last;
   if (!is_resumed && !Contradicts(seen, memory_.own)) return false;
   if (is_resumed) BeginSpan(current.last);
+  was_resumed_ = is_resumed;
   AppendWithin(kLostProcessesKept, seen.process, memory_.own.lost);
   const bool must_abstain = !file_.accepts_rollback() || is_resumed;
   if (must_abstain) {

@@ -40,6 +40,8 @@ class RollbackWatch {
   bool OnWitness(const Hello& peer, const NodeAddress& self);
 
   bool went_back() const { return memory_.went_back; }
+  // Whether this process, and not only its directory, has come back from a snapshot.
+  bool was_resumed() const { return was_resumed_; }
   bool MustAbstain(ShardId shard) const {
     return went_back() && !memory_.caught_up.contains(shard);
   }
@@ -67,6 +69,7 @@ class RollbackWatch {
   Logger& logger_;
   Random random_;
   bool has_begun_ = false;
+  bool was_resumed_ = false;
   // The peers that have reported to this process themselves.
   std::set<NodeId> reporters_;
 };

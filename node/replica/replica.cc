@@ -95,7 +95,7 @@ Replica::Replica(ReplicaStart start, ReplicaContext& context)
   shared_.copy_history = std::move(start.copy_history);
   shared_.commit_in_history = shared_.core.commit();
   if (HasState()) shared_.applied = shared_.applier.state();
-  if (context.host.MustAbstain(shared_.shard)) Abstain();
+  if (context.host.MustAbstain(shared_.shard)) Abstain(/*was_resumed=*/false);
 }
 
 void Replica::Receive(raft::Message message) {
@@ -137,8 +137,7 @@ bool Replica::HasPeriodicWork() const {
          shared_.phase.is_applying() || requests_.pending_writes() > 0 ||
          !requests_.reads().IsIdle() || !state.txns.empty() || state.expiry.HasDeadlines() ||
          state.sweep_from.has_value() || splitter_.is_preparing() || scrubber_.IsScrubbing() ||
-         sender_.IsDelivering() || shared_.engine_stats.write_limit > 0 ||
-         abstains_until_.has_value();
+         sender_.IsDelivering() || shared_.engine_stats.write_limit > 0 || abstains_;
 }
 
 void Replica::OnSnapshotAnswer(const SnapshotAnswer& answer) {
@@ -239,22 +238,24 @@ void Replica::CampaignAsChild(int attempts) {
                                shared_.Alive([this, attempts] { CampaignAsChild(attempts - 1); }));
 }
 
-void Replica::Abstain() {
-  abstains_until_.emplace();
+void Replica::Abstain(bool was_resumed) {
+  if (was_resumed) first_read_index_ = LogIndex();
+  abstains_ = true;
   shared_.quiet_ticks = 0;
-  shared_.core.SetAbstains(true);
+  VoteAgainIfCaughtUp();
+  shared_.core.SetAbstains(abstains_);
 }
 
 // Every replica asks for a read index now and then. That index covers all committed entries, and
 // so those that were committed on the word of this replica's lost log.
 void Replica::VoteAgainIfCaughtUp() {
-  if (!abstains_until_.has_value()) return;
+  if (!abstains_) return;
   const bool has_caught_up =
-      !abstains_until_->is_none() && shared_.core.applied() >= *abstains_until_;
+      !first_read_index_.is_none() && shared_.core.applied() >= first_read_index_;
   // Once the log has forked, the members that it contradicts will not lead it, and its own side may
   // need its vote.
-  if (!has_caught_up && history_check_.contradicted_by().is_none()) return;
-  abstains_until_.reset();
+  if (!has_caught_up && !history_check_.has_met_contradiction()) return;
+  abstains_ = false;
   shared_.core.SetAbstains(false);
   context_.host.OnCaughtUp(shared_.shard);
 }
@@ -328,7 +329,7 @@ void Replica::CarryOut(raft::Outputs outputs) {
     for (raft::Entry& entry : outputs.committed) apply_queue_.Add(std::move(entry));
   }
   for (const raft::ReadReady& ready : outputs.reads) {
-    if (abstains_until_ == LogIndex()) abstains_until_ = ready.index;
+    if (first_read_index_.is_none()) first_read_index_ = ready.index;
     requests_.reads().OnReadReady(ready);
   }
   for (const raft::FetchRequest& fetch : outputs.fetches) Fetch(fetch);

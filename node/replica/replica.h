@@ -74,7 +74,8 @@ class Replica {
   void CampaignAsChild(int attempts = 100);
 
   // Stays out of elections until it has all that a leader has committed (node/rollback_watch.h).
-  void Abstain();
+  // It may have done so before the node was told, unless the process itself has gone back in time.
+  void Abstain(bool was_resumed);
 
   // Does the work that the inputs since the last turn have caused.
   void Turn();
@@ -151,8 +152,9 @@ class Replica {
 
   ApplyQueue apply_queue_;
   raft::Member last_leader_;
-  // Set while the replica abstains: the first read index that a leader has confirmed, or none.
-  std::optional<LogIndex> abstains_until_;
+  bool abstains_ = false;
+  // The first one that a leader has confirmed to this process, or none.
+  LogIndex first_read_index_;
   std::optional<storage::KeepCause> keep_cause_;
   // The commit index that the log has been given, and the one at the last tick.
   LogIndex saved_commit_;

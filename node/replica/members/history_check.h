@@ -31,6 +31,8 @@ class HistoryCheck {
 
   // A member that contradicts this replica now, or none.
   NodeId contradicted_by() const;
+  // The same for any time, and for former members too.
+  bool has_met_contradiction() const { return !contradictions_.empty(); }
   // Whether a leader has said that this replica has committed entries beyond its log. The histories
   // need not show that.
   bool was_ahead_of_leader() const { return was_ahead_of_leader_; }

@@ -16,6 +16,7 @@
 #include "kv/command.h"
 #include "kv/metadata/metadata.h"
 #include "kv/rows/rows.h"
+#include "node/state/peer_file.h"
 #include "tests/simulation/cluster/world/cluster_run.h"
 #include "tests/simulation/cluster/world/replica_facts.h"
 
@@ -76,6 +77,7 @@ class RollbackWorld {
   // Lets the replicas store what is committed. The writes so far must then never be deleted.
   void Rest();
   void Heal();
+  void AcceptRollbackIfNeeded(NodeIndex victim);
 
   Leaders LeadersAmong(const Nodes& nodes) const;
   std::string WhatShardsLack() const;
@@ -88,6 +90,7 @@ class RollbackWorld {
   Nodes all_;
   Nodes witnesses_;
   bool has_faults_ = false;
+  bool has_removed_witness_ = false;
   uint64_t writes_ = 0;
   uint64_t next_child_ = 100;
   std::set<std::string> acknowledged_;
@@ -162,6 +165,7 @@ RunResult RollbackWorld::Run() {
     RunFor(run_.options.safety_time / 2);
   }
   Heal();
+  if (has_removed_witness_) AcceptRollbackIfNeeded(victim);
   Await([this] { return WhatShardsLack(); });
   if (!run_.record.failed()) CheckKeys();
   // The processes end while all that they call still exists.
@@ -256,6 +260,7 @@ void RollbackWorld::Change(const node::ReplicaStatus& leader, bool removes_witne
         {.child = ShardId(next_child_++), .at = at, .shard_version = leader.shard_version},
         [](const absl::Status&) {});
   } else if (what == 1 && removes_witnesses) {
+    has_removed_witness_ = true;
     node.ChangeMembership(leader.shard, {.remove = {NodeOf(run_.random.Pick(witnesses_))}},
                           [this](const absl::Status& status) {
                             if (status.ok()) run_.record.Mark("rollback.witness_removed");
@@ -282,6 +287,21 @@ void RollbackWorld::Heal() {
     machine->disk().SetCapacity(UINT64_MAX);
   }
   run_.record.Trace("healed");
+}
+
+// A shard that has lost a voter may need the victim's vote, which only an operator can give it
+// back.
+void RollbackWorld::AcceptRollbackIfNeeded(NodeIndex victim) {
+  BringBack(all_);
+  RunFor(kRollbackLimit / 4);
+  const node::Node* const node = run_.host->node(victim);
+  if (node == nullptr || !node->Status().went_back_in_time) return;
+  run_.record.Mark("rollback.accepted_by_operator");
+  SimMachine& machine = run_.host->machine(victim);
+  machine.Kill();
+  const absl::Status written =
+      ReplaceFileDurably(machine.disk(), JoinPath("/data", node::kAcceptRollbackFile), "");
+  if (!written.ok()) run_.record.Fail(written.ToString());
 }
 
 // --- Checks.
