@@ -13,6 +13,7 @@ namespace flotilla::simulation::store {
 namespace {
 
 constexpr uint64_t kShortTokenMs = 2'000;
+constexpr Duration kLockedOutAfter = std::chrono::seconds(30);
 
 v1::ChangeAccessRequest RequestFor(v1::AccessChange change, const std::string& user = "") {
   v1::ChangeAccessRequest request;
@@ -42,10 +43,17 @@ void Administrator::ChangeSomething() { Send(NextChange()); }
 
 void Administrator::AwaitAccessControl(uint64_t count) {
   const uint64_t goal = acknowledged_ + count;
-  cluster_.Await([this, goal] {
+  Duration restart_at = run_.world.now() + kLockedOutAfter;
+  cluster_.Await([this, goal, &restart_at] {
     const Permissions& now = checker_.newest();
     const bool is_ready = now.enabled && now.IsAdministrator("root") && acknowledged_ >= goal;
     if (is_ready && pending_ == 0) return "";
+    // The last administrator may have a limit on connections, which its own programs use up. An
+    // operator would end those connections.
+    if (!now.IsAdministrator("root") && run_.world.now() >= restart_at) {
+      restart_at += kLockedOutAfter;
+      run_.After({}, [this] { run_.nemesis->Crash(0, /*power_off=*/false); });
+    }
     if (!is_ready) Send(NextChange());
     return "liveness: the users cannot be changed";
   });
