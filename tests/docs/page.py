@@ -27,6 +27,8 @@ class Block:
     # The line of the opening fence.
     line: int
     language: str
+    # The last "## " heading before the block.
+    section: str
     # The name of the file that the page tells its reader to save the block as, if any.
     file: str
     lines: list[str] = dataclasses.field(default_factory=list)
@@ -54,13 +56,15 @@ class Block:
 
 def shell_blocks(text: str) -> list[Block]:
     blocks: list[Block] = []
-    file, opening = "", None
+    section, file, opening = "", "", None
     for number, line in enumerate(text.splitlines(), start=1):
         fence = _FENCE.fullmatch(line)
         if opening is None:
             if fence:
                 opening = fence
-                blocks.append(Block(number, fence[3].strip(), file))
+                blocks.append(Block(number, fence[3].strip(), section, file))
+            elif line.startswith("## "):
+                section = line[3:]
             if line:
                 file = save[1] if (save := _SAVE_AS.search(line)) else ""
         elif fence and fence[2].startswith(opening[2]) and not fence[3].strip():

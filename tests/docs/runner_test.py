@@ -88,7 +88,8 @@ def test_a_block_is_saved_where_the_page_says(tmp_path):
 
 def test_only_shell_blocks_are_read():
     text = "````\n```console\n$ a\n```\n````\n## B\n- item\n  ```console\n  $ b\n  ```\n"
-    assert [(block.line, block.lines) for block in shell_blocks(text)] == [(8, ["$ b"])]
+    assert [(block.line, block.section, block.lines) for block in shell_blocks(text)] == [
+        (8, "B", ["$ b"])]
 
 
 @contextlib.contextmanager
