@@ -58,8 +58,9 @@ class Results:
 
     def find(self, name: str, inputs: str | None) -> Record | None:
         """The latest result for these inputs, or else the latest for any."""
-        return max((record for part, record in self._read() if part == name),
-                   key=lambda record: (record.inputs == inputs, record.ended), default=None)
+        records = [record for part, record in self._read() if part == name]
+        records.sort(key=lambda record: (record.inputs == inputs, record.ended))
+        return records[-1] if records else None
 
     def put(self, name: str, record: Record) -> None:
         rows = [row for row in self._read() if row[0] != name] + [(name, record)]

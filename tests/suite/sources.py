@@ -13,7 +13,7 @@ import subprocess
 from collections.abc import Callable, Mapping, Sequence
 
 from tests.suite.counts import Counts
-from tests.suite.job import CORES, ROOT
+from tests.suite.job import CORES, ROOT as ROOT
 
 BUILD = ROOT / "build" / "release"
 # Fewer page faults save clang a fifth of its time.
