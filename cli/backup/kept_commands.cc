@@ -40,7 +40,10 @@ ExitCode ReportKeptError(Context& context, const absl::Status& why) {
   const Status status(last.code(), last.message(), last.reason());
   if (IsFromCluster(why)) return context.Report(context.command, status);
   std::string hint = backup::HintOf(why);
-  if (hint.empty()) {
+  if (hint.empty() && absl::IsDataLoss(why)) {
+    hint =
+        "the kept replica is damaged; look for another on the shard's other nodes, or use a backup";
+  } else if (hint.empty()) {
     hint = "run it on the node's machine as the node's user, with room for a copy in --scratch";
   }
   return ReportError(context.environment().err, context.command, status, hint);
@@ -121,7 +124,11 @@ absl::Status RestoreKept(Context& context, const KeptArguments& arguments,
 }
 
 // A node's own directories have no subdirectory `state`, so a mistyped path deletes none of them.
-absl::Status DiscardKept(const std::string& dir) {
+absl::Status DiscardKept(const std::string& path) {
+  // Through a symbolic link, only the link would go.
+  std::error_code unknown;
+  const std::string dir = std::filesystem::canonical(path, unknown);
+  if (unknown) return NoKeptReplica(path);
   PosixDisk disk;
   FLOTILLA_ASSIGN_OR_RETURN(const bool has_state, disk.Exists(storage::KeptStatePath(dir)));
   const absl::Status described = storage::ReadKeptDescription(disk, dir).status();
@@ -150,7 +157,9 @@ ExitCode RunKeptList(Context& context, const KeptArguments& arguments) {
          {"shard", kept.shard == kv::kMetadataShard ? uint64_t{0} : kept.shard.value()},
          {"cause",
           std::string(kept.cause == storage::KeepCause::kOutvoted ? "outvoted" : "contradicted")},
-         {"time", absl::FormatTime("%Y-%m-%dT%H:%M:%SZ", time, absl::UTCTimeZone())}});
+         {"time", kept.replica.is_none()
+                      ? "unknown, because KEPT is damaged"
+                      : absl::FormatTime("%Y-%m-%dT%H:%M:%SZ", time, absl::UTCTimeZone())}});
   }
   if (all->empty()) context.Confirm("This node keeps no replica.");
   return kExitOk;

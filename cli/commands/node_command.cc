@@ -85,6 +85,19 @@ std::string RemedyFor(const Status& status, const NodeDutyArguments& arguments) 
                                      : "flotilla node list shows the nodes";
 }
 
+// An empty node may still have the last copy of some writes.
+void WarnOfKeptReplicas(Context& context, uint64_t node_id) {
+  const StatusOr<ClusterStatus> cluster = context.DescribeCluster();
+  if (!cluster.ok()) return;
+  for (const NodeStatus& node : cluster->nodes) {
+    if (node.node_id != node_id || node.kept_replicas.empty()) continue;
+    context.environment().err << "warning: " << Name(node_id)
+                              << " has kept replicas; keep its data directory until you have "
+                                 "restored or discarded them (docs/kept-replicas.md)\n";
+    return;
+  }
+}
+
 ExitCode Run(Context& context, const DutyCommand& command, const NodeDutyArguments& arguments) {
   const std::string name = "node " + std::string(command.name);
   if (arguments.dry_run) return RunDryRun(context, name, {arguments.node, command.duty});
@@ -110,6 +123,7 @@ ExitCode Run(Context& context, const DutyCommand& command, const NodeDutyArgumen
                        "flotilla op list shows what is moving; flotilla node serve " +
                            std::to_string(arguments.node) + " cancels the change");
   }
+  if (command.duty == NodeDuty::kLeave) WarnOfKeptReplicas(context, arguments.node);
   if (context.WantsJson()) {
     ordered_json report = {{"operation", command.name},
                            {"node_id", arguments.node},
