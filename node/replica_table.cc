@@ -58,7 +58,7 @@ void ReplicaTable::Open(const storage::Recovery& recovery) {
 // by the named one. That is no proof if the log has lost records, or if the named one is missing.
 std::vector<Generation> ReplicaTable::GenerationsToSpare(
     const storage::RecoveredGroup& group) const {
-  const std::vector<Generation> found = context_.dir.GenerationsOf(group.group);
+  std::vector<Generation> found = context_.dir.GenerationsOf(group.group);
   const bool has_named = group.generation.is_none() || std::ranges::count(found, group.generation);
   if ((has_named && !group.suspect) || found.empty()) return {group.generation};
   return found;

@@ -46,7 +46,14 @@ bool ReplicaTable::MayDelete(const MembershipAnswer& answer) {
   const ShardId shard = answer.group;
   const Replica* const running = Find(shard);
   std::optional<storage::KeepCause> cause = running ? running->KeepCause() : std::nullopt;
-  if (CommittedHere(shard).Compare(answer.log) == Agreement::kDifferent) {
+  const CommittedLog own = CommittedHere(shard);
+  const Agreement agreement = own.Compare(answer.log);
+  // A member that has committed less cannot vouch for the rest. The node asks again.
+  if (agreement == Agreement::kSame && answer.log.commit < own.commit) return false;
+  if (agreement == Agreement::kDifferent) {
+    // The other side has removed it, but its own side may be the one that goes on.
+    if (running != nullptr && !running->history_check().GivesWayTo(answer.log.history))
+      return false;
     cause = storage::KeepCause::kContradicted;
     KeepChildrenThatGroupLacks(answer);
     // Only the answers about their parent tell that the children must go, so the parent goes last.
@@ -160,7 +167,7 @@ void ReplicaTable::ListKept() {
 }
 
 void ReplicaTable::OnKeptListed(absl::StatusOr<std::vector<storage::KeptReplica>> listed) {
-  if (listed.ok()) kept_ = *std::move(listed);
+  if (listed.ok()) kept_.swap(*listed);
   if (!listed.ok() || !kept_.empty()) list_kept_at_ = context_.env.clock.Now() + kKeepingPause;
 }
 

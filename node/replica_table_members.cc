@@ -20,9 +20,16 @@ void ReplicaTable::DeliverRaft(NodeId from, raft::Message message) {
   const ShardId shard = message.group;
   const ReplicaId target = message.to.replica;
   if (Replica* replica = Find(shard)) {
+    const bool campaigns = std::holds_alternative<raft::VoteRequest>(message.body);
+    // It was added in a history that the group lacks, so no committed entry will ever remove it.
+    if (campaigns && replica->HasLeader() && replica->history_check().IsStranger(message.from)) {
+      return context_.Send(from, MembershipAnswer{.group = shard,
+                                                  .member = message.from,
+                                                  .incarnation = {},
+                                                  .log = replica->Committed()});
+    }
     if (target == replica->self().replica) {
       // A removed member that campaigns has missed its removal.
-      const bool campaigns = std::holds_alternative<raft::VoteRequest>(message.body);
       if (const auto known = campaigns ? replica->membership().Of(message.from) : std::nullopt;
           known.has_value() && known->incarnation.is_none()) {
         context_.Send(from, *known);
@@ -30,6 +37,12 @@ void ReplicaTable::DeliverRaft(NodeId from, raft::Message message) {
       replica->Receive(std::move(message));
       return;
     }
+  }
+  // A leader that still counts on a removed replica lacks the history in which it was removed. Any
+  // other leader ignores the request.
+  if (std::holds_alternative<raft::Heartbeat>(message.body) && WasRemoved(shard, target) &&
+      context_.node.cluster_version >= kv::kVersionWithKeptReplicas) {
+    context_.Send(from, RepairRequest{.group = shard, .failed = message.to});
   }
   // Only a committed entry makes a member, and only for the disk that this node had then.
   if (MayBecome(shard, target)) {

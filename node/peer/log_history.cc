@@ -66,6 +66,23 @@ bool LogHistory::ShowsRivalLeaders(const LogHistory& other) const {
   });
 }
 
+bool LogHistory::Precedes(const LogHistory& other) const {
+  std::vector<TermStart> starts;
+  std::ranges::merge(terms_, other.terms_, std::back_inserter(starts), {}, &TermStart::index,
+                     &TermStart::index);
+  for (const TermStart& start : starts) {
+    const TermStart* const own = Covering(start.index);
+    const TermStart* const theirs = other.Covering(start.index);
+    if (own == nullptr || theirs == nullptr) continue;
+    if (own->term != theirs->term) return own->term < theirs->term;
+    const bool have_checksums =
+        own->index == theirs->index && own->checksum.has_value() && theirs->checksum.has_value();
+    if (have_checksums && own->checksum != theirs->checksum)
+      return own->checksum < theirs->checksum;
+  }
+  return false;
+}
+
 bool LogHistory::IsSorted() const {
   const auto is_out_of_order = [](const TermStart& a, const TermStart& b) {
     return a.index >= b.index;

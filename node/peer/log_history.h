@@ -38,6 +38,9 @@ class LogHistory {
   // Whether a term has had one leader in this log and another in that one. Raft would take their
   // entries for the same, committed or not.
   bool ShowsRivalLeaders(const LogHistory& other) const;
+  // Orders two logs that differ, in a way that both sides agree on. Mostly the first is the one
+  // that went on in the old term.
+  bool Precedes(const LogHistory& other) const;
   // Whether the newest term's checksum is of this entry.
   bool HasChecksumOf(LogIndex index) const {
     return !empty() && index == terms_.back().index.next();

@@ -182,6 +182,7 @@ void Replica::Tick() {
   installer_.Tick();
   backups_.Tick();
   if (shared_.phase.has_failed()) return;
+  history_check_.Tick();
   requests_.Tick();
   shared_.applier.views().DropUnused(shared_.Now());
   sender_.Tick(shared_.core.configuration());

@@ -49,6 +49,7 @@ class Replica {
   ReplicaMembership& membership() { return membership_; }
   const ReplicaMembership& membership() const { return membership_; }
   HistoryCheck& history_check() { return history_check_; }
+  const HistoryCheck& history_check() const { return history_check_; }
   ShardSplitter& splitter() { return splitter_; }
   const ShardSplitter& splitter() const { return splitter_; }
   LeaderMaintenance& maintenance() { return maintenance_; }

@@ -11,10 +11,16 @@ namespace {
 
 // A member that goes on campaigning or leading renews its contradiction.
 FLOTILLA_LIMIT(Duration, kContradictionLasts, 5s, 2s);
+// Longer than an election takes.
+FLOTILLA_LIMIT(Duration, kLeaderlessToGiveWay, 3s, 2s);
 // Reports are frequent, and nothing is deleted on their word.
 FLOTILLA_LIMIT(size_t, kTermsInReport, 16, 4);
 
 }  // namespace
+
+void HistoryCheck::Tick() {
+  if (!shared_.core.leader().node.is_none()) had_leader_at_ = shared_.Now();
+}
 
 void HistoryCheck::OnAppend(std::span<const raft::Entry> entries) {
   if (IsEnabled() && shared_.copy_history.log.Append(entries)) shared_.SaveCopyHistory();
@@ -47,9 +53,13 @@ void HistoryCheck::Send(const raft::Message& message) {
 }
 
 void HistoryCheck::OnReport(const HistoryReport& report) {
-  if (report.to != shared_.self || !shared_.phase.is_running()) return;
+  // The other side may know this node's replica under another id.
+  if (!shared_.phase.is_running() || (report.is_receiver_ahead && report.to != shared_.self))
+    return;
   was_ahead_of_leader_ |= report.is_receiver_ahead;
-  Note(report.from, Judge(report));
+  const Agreement agreement = Judge(report);
+  if (agreement == Agreement::kSame) contradictions_.erase({report.from.node, report.from.replica});
+  if (agreement == Agreement::kDifferent) Note(report.from).history = report.log.history;
 }
 
 Agreement HistoryCheck::Judge(const HistoryReport& report) const {
@@ -63,9 +73,7 @@ Agreement HistoryCheck::Judge(const HistoryReport& report) const {
   return shared_.Committed().Compare({report.log.history, theirs});
 }
 
-void HistoryCheck::Note(const raft::Member& member, Agreement agreement) {
-  if (agreement == Agreement::kSame) contradictions_.erase(member.replica);
-  if (agreement != Agreement::kDifferent) return;
+HistoryCheck::Contradiction& HistoryCheck::Note(const raft::Member& member) {
   if (!IsContradictedBy(member)) {
     context_.env.logger.Error(
         "replica_contradicted",
@@ -75,7 +83,9 @@ void HistoryCheck::Note(const raft::Member& member, Agreement agreement) {
           "the two replicas have committed different entries, so acknowledged writes may be "
           "missing; start all nodes of the shard, and see docs/kept-replicas.md"}});
   }
-  contradictions_[member.replica] = {member.node, shared_.Now() + kContradictionLasts};
+  Contradiction& contradiction = contradictions_[{member.node, member.replica}];
+  contradiction.until = shared_.Now() + kContradictionLasts;
+  return contradiction;
 }
 
 bool HistoryCheck::Admits(const raft::Message& message) {
@@ -92,8 +102,8 @@ bool HistoryCheck::Admits(const raft::Message& message) {
     const bool is_rival = message.term == shared_.core.term() && !leader.replica.is_none() &&
                           leader != message.from && IsEnabled();
     if (!is_rival && !IsContradictedBy(message.from)) return true;
-    Note(message.from, Agreement::kDifferent);
-    if (is_heartbeat) {
+    const Contradiction& contradiction = Note(message.from);
+    if (is_heartbeat && GivesWayTo(contradiction.history)) {
       context_.Send(message.from.node,
                     RepairRequest{.group = shared_.shard, .failed = shared_.self});
     }
@@ -103,13 +113,23 @@ bool HistoryCheck::Admits(const raft::Message& message) {
 
 bool HistoryCheck::Admits(const SnapshotOffer& offer, LogIndex index) {
   if (shared_.Committed().Compare({offer.history, index}) == Agreement::kDifferent) {
-    Note(offer.from, Agreement::kDifferent);
+    Note(offer.from).history = offer.history;
   }
   return !IsContradictedBy(offer.from);
 }
 
+bool HistoryCheck::GivesWayTo(const LogHistory& other) const {
+  return shared_.Now() >= had_leader_at_ + kLeaderlessToGiveWay ||
+         !shared_.copy_history.log.Newest(kTermsInReport).Precedes(other.Newest(kTermsInReport));
+}
+
+bool HistoryCheck::IsStranger(const raft::Member& member) const {
+  return IsContradictedBy(member) &&
+         std::ranges::count(shared_.core.configuration().AllMembers(), member) == 0;
+}
+
 bool HistoryCheck::IsContradictedBy(const raft::Member& member) const {
-  const auto found = contradictions_.find(member.replica);
+  const auto found = contradictions_.find({member.node, member.replica});
   return found != contradictions_.end() && shared_.Now() < found->second.until;
 }
 
@@ -119,10 +139,8 @@ bool HistoryCheck::IsAhead(const raft::Member& follower) const {
 }
 
 NodeId HistoryCheck::contradicted_by() const {
-  for (const auto& [replica, contradiction] : contradictions_) {
-    if (shared_.Now() < contradiction.until && shared_.core.configuration().IsMember(replica)) {
-      return contradiction.node;
-    }
+  for (const auto& [member, contradiction] : contradictions_) {
+    if (shared_.Now() < contradiction.until) return member.first;
   }
   return NodeId();
 }

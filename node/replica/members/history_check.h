@@ -1,12 +1,13 @@
 // Compares a replica's log with those of the other members (decision 55). Two members that have
-// committed different entries ignore each other, and each asks the other's leader to replace it.
-// Only the leader that has a majority can do so. Neither stops before that, because it cannot tell
-// which side is the larger one.
+// committed different entries ignore each other. One that has no leader asks the other side's
+// leader to replace it, which that can do only with a majority. If each side has a majority of the
+// members that it knows, the order of their histories decides which one gives way.
 #ifndef FLOTILLA_NODE_REPLICA_MEMBERS_HISTORY_CHECK_H_
 #define FLOTILLA_NODE_REPLICA_MEMBERS_HISTORY_CHECK_H_
 
 #include <map>
 #include <span>
+#include <utility>
 
 #include "node/peer/envelope.h"
 #include "node/replica/shared/replica_shared.h"
@@ -15,7 +16,10 @@ namespace flotilla::node {
 
 class HistoryCheck {
  public:
-  explicit HistoryCheck(ReplicaShared& shared) : shared_(shared), context_(shared.context) {}
+  explicit HistoryCheck(ReplicaShared& shared)
+      : shared_(shared), context_(shared.context), had_leader_at_(shared.Now()) {}
+
+  void Tick();
 
   // Call before the entries go to the log, so that the stored history never lags behind it.
   void OnAppend(std::span<const raft::Entry> entries);
@@ -29,9 +33,15 @@ class HistoryCheck {
   // histories tell.
   bool Admits(const SnapshotOffer& offer, LogIndex index);
 
-  // A member that contradicts this replica now, or none.
+  // Whether this replica should give way to a side that has a leader and this other history.
+  bool GivesWayTo(const LogHistory& other) const;
+  // Whether the member contradicts this replica, and belongs only to the other side's
+  // configuration.
+  bool IsStranger(const raft::Member& member) const;
+
+  // A node whose replica contradicts this one now, or none.
   NodeId contradicted_by() const;
-  // The same for any time, and for former members too.
+  // Whether one ever has.
   bool has_met_contradiction() const { return !contradictions_.empty(); }
   // Whether a leader has said that this replica has committed entries beyond its log. The histories
   // need not show that.
@@ -39,19 +49,22 @@ class HistoryCheck {
 
  private:
   struct Contradiction {
-    NodeId node;
     MonoTime until;
+    LogHistory history;  // the other's, as last reported
   };
 
   bool IsEnabled() const { return context_.node.cluster_version >= kv::kVersionWithKeptReplicas; }
   bool IsContradictedBy(const raft::Member& member) const;
   bool IsAhead(const raft::Member& follower) const;
   Agreement Judge(const HistoryReport& report) const;
-  void Note(const raft::Member& member, Agreement agreement);
+  Contradiction& Note(const raft::Member& member);
 
   ReplicaShared& shared_;
   ReplicaContext& context_;
-  std::map<ReplicaId, Contradiction> contradictions_;
+  // The two sides may have given the same replica id to different nodes.
+  std::map<std::pair<NodeId, ReplicaId>, Contradiction> contradictions_;
+  // The last tick at which it had a leader, or its start.
+  MonoTime had_leader_at_;
   // The followers that have committed entries beyond this leader's log, and in which term.
   std::map<ReplicaId, Term> ahead_;
   bool was_ahead_of_leader_ = false;

@@ -86,12 +86,12 @@ uint64_t CountDivergentShards(const node::NodeStatus& status) {
   return static_cast<uint64_t>(count) + (metadata ? 1 : 0);
 }
 
-// The label lets an alert name the shard. Only the affected shards have a series.
+// The label lets an alert name the shard, also one that has left this node.
 void WriteContradictions(PrometheusWriter& writer, const node::NodeStatus& status) {
   constexpr std::string_view kName = "flotilla_replicas_contradicted";
   std::map<ShardId, uint64_t> counts;
   const auto count_running = [&counts](const Replica& replica) {
-    if (!replica.contradicted_by.is_none()) ++counts[replica.shard];
+    counts[replica.shard] += replica.contradicted_by.is_none() ? 0 : 1;
   };
   std::ranges::for_each(status.replicas, count_running);
   if (status.metadata.replica.has_value()) count_running(*status.metadata.replica);

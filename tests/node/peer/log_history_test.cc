@@ -54,6 +54,15 @@ TEST(LogHistory, ATermThatBeginsDifferentlyHasHadTwoLeaders) {
   EXPECT_FALSE(own.ShowsRivalLeaders(HistoryFrom(3, {{2, "a"}, {2, "b"}})));
 }
 
+TEST(LogHistory, OfTwoLogsThatDifferExactlyOnePrecedesTheOther) {
+  const LogHistory stayed = HistoryFrom(1, {{1, ""}, {1, "a"}, {1, "b"}, {5, ""}});
+  const LogHistory forked = HistoryFrom(1, {{1, ""}, {1, "a"}, {2, ""}, {2, "x"}});
+  const LogHistory rival = HistoryFrom(1, {{1, ""}, {1, "a"}, {2, ""}, {2, "y"}});
+  EXPECT_TRUE(stayed.Precedes(forked));
+  EXPECT_FALSE(forked.Precedes(stayed));
+  EXPECT_NE(forked.Precedes(rival), rival.Precedes(forked));
+}
+
 TEST(LogHistory, AHistoryThatBeganLaterInTheTermAgrees) {
   const LogHistory early = HistoryFrom(1, {{1, "a"}, {1, "b"}, {1, "c"}, {1, "d"}});
   const LogHistory late = HistoryFrom(3, {{1, "c"}, {1, "d"}});

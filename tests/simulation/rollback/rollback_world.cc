@@ -30,6 +30,7 @@ using std::chrono::seconds;
 constexpr std::string_view kRollbackMarks[] = {
     "log.replica_contradicted", "log.replica_kept",        "rollback.key_only_kept",
     "rollback.nothing_missing", "rollback.split_was_lost", "rollback.witness_removed",
+    "rollback.move_was_lost",
 };
 
 // It covers the 30 s until a failed replica is reopened, and several snapshots.
@@ -44,7 +45,8 @@ ClusterWorldOptions DrawRollbackOptions(const RunRequest& request) {
   options.skipped_faults = request.skipped_faults;
   if (random.Chance(1, 2)) options.DrawScrubbing(random);
   options.node.replicas = options.nodes = random.Chance(1, 5) ? 5 : 3;
-  options.spares = options.clients = 0;
+  options.spares = 1;
+  options.clients = 0;
   options.machine.disk.stall = 0;
   options.engine.stall_one_in_writes = options.engine.fail_one_in_flushes = 0;
   options.nemesis.disk_errors = {};
@@ -64,6 +66,7 @@ class RollbackWorld {
  private:
   using Nodes = std::vector<NodeIndex>;
   using Leaders = std::map<ShardId, node::ReplicaStatus>;
+  enum class Members : uint8_t { kStay, kMoveToSpare, kRemoveWitness };
 
   void RunFor(Duration time);
   // Runs until `lack` returns an empty text. After kRollbackLimit, the text is the run's failure.
@@ -71,9 +74,10 @@ class RollbackWorld {
   void SendAway(const Nodes& nodes);
   void BringBack(const Nodes& nodes);
   // Writes, splits and changes leaders for a while.
-  void Work(const Nodes& nodes, Duration most, bool removes_witnesses = false);
+  void Work(const Nodes& nodes, Duration most, Members members = Members::kStay);
   void Put(NodeIndex at);
-  void Change(const node::ReplicaStatus& leader, bool removes_witnesses);
+  void MoveToSpare(const node::ReplicaStatus& leader);
+  void Change(const node::ReplicaStatus& leader, Members members);
   // Lets the replicas store what is committed. The writes so far must then never be deleted.
   void Rest();
   void Heal();
@@ -90,7 +94,7 @@ class RollbackWorld {
   Nodes all_;
   Nodes witnesses_;
   bool has_faults_ = false;
-  bool has_removed_witness_ = false;
+  bool have_members_changed_ = false;
   uint64_t writes_ = 0;
   uint64_t next_child_ = 100;
   std::set<std::string> acknowledged_;
@@ -98,7 +102,8 @@ class RollbackWorld {
 };
 
 RollbackWorld::RollbackWorld(const RunRequest& request)
-    : run_(request.seed, DrawRollbackOptions(request), request.trace), all_(run_.options.nodes) {
+    : run_(request.seed, DrawRollbackOptions(request), request.trace),
+      all_(run_.options.machines()) {
   std::iota(all_.begin(), all_.end(), 0);
   const auto on_stop = [this](NodeIndex node, const absl::Status& why) {
     if (!run_.HasBadDisk(node)) {
@@ -111,6 +116,7 @@ RollbackWorld::RollbackWorld(const RunRequest& request)
   };
   run_.host = std::make_unique<ClusterHost>(run_.world, run_.network, run_.record,
                                             ClusterHostOptions{.initial_nodes = run_.options.nodes,
+                                                               .spares = run_.options.spares,
                                                                .machine = run_.options.machine,
                                                                .node = run_.options.node,
                                                                .engine = run_.options.engine,
@@ -128,9 +134,10 @@ RollbackWorld::RollbackWorld(const RunRequest& request)
 }
 
 RunResult RollbackWorld::Run() {
-  Nodes order = all_;
+  Nodes order(all_.begin(), all_.end() - 1);
   run_.random.Shuffle(order);
-  // Each half forms a majority with the victim.
+  // Each half forms a majority with the victim. The spare node is one more witness.
+  order.push_back(all_.back());
   const auto middle = order.begin() + run_.options.nodes / 2;
   const NodeIndex victim = *middle;
   const Nodes absent(order.begin(), middle);
@@ -146,7 +153,8 @@ RunResult RollbackWorld::Run() {
   const SimDirTree image = machine.disk().TakeImage();
   Work(all_, seconds(1));
   if (!leave_first) SendAway(absent);
-  Work(Nodes(middle, order.end()), seconds(6));
+  Work(Nodes(middle, order.end()), seconds(6),
+       run_.random.Chance(1, 3) ? Members::kMoveToSpare : Members::kStay);
   Rest();
 
   SendAway(witnesses_);
@@ -154,7 +162,8 @@ RunResult RollbackWorld::Run() {
   machine.disk().RestoreImage(image);
   run_.record.Trace("node " + std::to_string(victim) + " goes back in time");
   BringBack(Nodes(order.begin(), middle + 1));
-  Work(Nodes(order.begin(), middle + 1), seconds(run_.random.Chance(1, 2) ? 3 : 12), true);
+  Work(Nodes(order.begin(), middle + 1), seconds(run_.random.Chance(1, 2) ? 3 : 12),
+       Members::kRemoveWitness);
   Rest();
 
   BringBack(witnesses_);
@@ -165,7 +174,7 @@ RunResult RollbackWorld::Run() {
     RunFor(run_.options.safety_time / 2);
   }
   Heal();
-  if (has_removed_witness_) AcceptRollbackIfNeeded(victim);
+  if (have_members_changed_) AcceptRollbackIfNeeded(victim);
   Await([this] { return WhatShardsLack(); });
   if (!run_.record.failed()) CheckKeys();
   // The processes end while all that they call still exists.
@@ -221,18 +230,19 @@ void RollbackWorld::BringBack(const Nodes& nodes) {
   }
 }
 
-void RollbackWorld::Work(const Nodes& nodes, Duration most, bool removes_witnesses) {
+void RollbackWorld::Work(const Nodes& nodes, Duration most, Members members) {
   const Duration end = run_.world.now() + Duration(run_.random.Below(most.count()));
   // With few writes the logs of both histories stay short, and may end anywhere.
   const Duration pause = milliseconds(run_.random.Pick<int>({10, 50, 1000}));
-  const bool changes = run_.random.Chance(1, 2);
+  const bool changes = members == Members::kMoveToSpare || run_.random.Chance(1, 2);
   while (!run_.record.failed() && run_.world.now() < end) {
     Put(run_.random.Pick(nodes));
-    if (changes && run_.random.Chance(pause / milliseconds(10), 100)) {
+    if (changes && run_.random.Below(members == Members::kMoveToSpare ? 250 : 1000) <
+                       static_cast<uint64_t>(pause / milliseconds(1))) {
       const Leaders leaders = LeadersAmong(nodes);
       const auto chosen = static_cast<int>(run_.random.Below(leaders.size() + 1));
       const auto leader = std::next(leaders.begin(), chosen);
-      if (leader != leaders.end()) Change(leader->second, removes_witnesses);
+      if (leader != leaders.end()) Change(leader->second, members);
     }
     RunFor(run_.random.Exponential(pause));
   }
@@ -249,7 +259,7 @@ void RollbackWorld::Put(NodeIndex at) {
   });
 }
 
-void RollbackWorld::Change(const node::ReplicaStatus& leader, bool removes_witnesses) {
+void RollbackWorld::Change(const node::ReplicaStatus& leader, Members members) {
   node::Node& node = *run_.host->node(MachineOf(leader.raft.self.node));
   const uint64_t what = run_.random.Below(3);
   if (what == 0 && leader.shard != kv::kMetadataShard) {
@@ -259,8 +269,10 @@ void RollbackWorld::Change(const node::ReplicaStatus& leader, bool removes_witne
         leader.shard,
         {.child = ShardId(next_child_++), .at = at, .shard_version = leader.shard_version},
         [](const absl::Status&) {});
-  } else if (what == 1 && removes_witnesses) {
-    has_removed_witness_ = true;
+  } else if (members == Members::kMoveToSpare) {
+    MoveToSpare(leader);
+  } else if (what == 1 && members == Members::kRemoveWitness) {
+    have_members_changed_ = true;
     node.ChangeMembership(leader.shard, {.remove = {NodeOf(run_.random.Pick(witnesses_))}},
                           [this](const absl::Status& status) {
                             if (status.ok()) run_.record.Mark("rollback.witness_removed");
@@ -269,6 +281,23 @@ void RollbackWorld::Change(const node::ReplicaStatus& leader, bool removes_witne
     node.TransferLeadership(leader.shard, run_.random.Pick(leader.raft.configuration.voters).node,
                             [](const absl::Status&) {});
   }
+}
+
+// Takes one step. If the spare replaces an absent node, both histories get a majority.
+void RollbackWorld::MoveToSpare(const node::ReplicaStatus& leader) {
+  const raft::Configuration& now = leader.raft.configuration;
+  const NodeId spare = NodeOf(all_.back());
+  if (HasMemberOn(now.voters, spare)) return;
+  have_members_changed_ = true;
+  raft::ConfigurationChange change{.add_learners = {spare}};
+  if (!now.learners.empty()) {
+    change = {.add_voters = {spare}, .remove = {run_.random.Pick(now.voters).node}};
+  }
+  run_.host->node(MachineOf(leader.raft.self.node))
+      ->ChangeMembership(leader.shard, change,
+                         [this, ends = !now.learners.empty()](const absl::Status& status) {
+                           if (status.ok() && ends) run_.record.Mark("rollback.move_was_lost");
+                         });
 }
 
 void RollbackWorld::Rest() {
@@ -289,7 +318,7 @@ void RollbackWorld::Heal() {
   run_.record.Trace("healed");
 }
 
-// A shard that has lost a voter may need the victim's vote, which only an operator can give it
+// A shard whose voters have changed may need the victim's vote, which only an operator can give it
 // back.
 void RollbackWorld::AcceptRollbackIfNeeded(NodeIndex victim) {
   BringBack(all_);
@@ -354,7 +383,7 @@ std::string RollbackWorld::WhatReplicaLacks(const node::ReplicaStatus& leader,
                                             NodeIndex node) const {
   const std::string name = "shard " + ToString(leader.shard) + " on node " + std::to_string(node);
   const std::optional<node::ReplicaStatus> replica = run_.host->ReplicaOf(node, leader.shard);
-  if (!HasMemberOn(leader.raft.configuration.voters, NodeOf(node))) {
+  if (!HasMemberOn(leader.raft.configuration.AllMembers(), NodeOf(node))) {
     return replica.has_value() ? name + " stays after its removal" : "";
   }
   if (!replica.has_value() || replica->failed || replica->raft.leader != leader.raft.self) {
