@@ -40,8 +40,8 @@ CommittedLog ReplicaTable::CommittedHere(ShardId shard) const {
                                   : std::max(group.snapshot.index, group.hard_state.commit)};
 }
 
-// The answer comes from a member that has committed the replica's removal. A majority therefore has
-// all entries up to that one, and the comparison shows whether the replica's own are among them.
+// A majority has all that the answering member has committed, and the comparison shows whether the
+// replica's own entries are among that.
 bool ReplicaTable::MayDelete(const MembershipAnswer& answer) {
   const ShardId shard = answer.group;
   const Replica* const running = Find(shard);
@@ -49,7 +49,9 @@ bool ReplicaTable::MayDelete(const MembershipAnswer& answer) {
   const CommittedLog own = CommittedHere(shard);
   const Agreement agreement = own.Compare(answer.log);
   // A member that has committed less cannot vouch for the rest. The node asks again.
-  if (agreement == Agreement::kSame && answer.log.commit < own.commit) return false;
+  if (agreement == Agreement::kSame && answer.log.commit < own.commit && !cause.has_value()) {
+    return false;
+  }
   if (agreement == Agreement::kDifferent) {
     // The other side has removed it, but its own side may be the one that goes on.
     if (running != nullptr && !running->history_check().GivesWayTo(answer.log.history))

@@ -20,16 +20,9 @@ void ReplicaTable::DeliverRaft(NodeId from, raft::Message message) {
   const ShardId shard = message.group;
   const ReplicaId target = message.to.replica;
   if (Replica* replica = Find(shard)) {
-    const bool campaigns = std::holds_alternative<raft::VoteRequest>(message.body);
-    // It was added in a history that the group lacks, so no committed entry will ever remove it.
-    if (campaigns && replica->HasLeader() && replica->history_check().IsStranger(message.from)) {
-      return context_.Send(from, MembershipAnswer{.group = shard,
-                                                  .member = message.from,
-                                                  .incarnation = {},
-                                                  .log = replica->Committed()});
-    }
     if (target == replica->self().replica) {
       // A removed member that campaigns has missed its removal.
+      const bool campaigns = std::holds_alternative<raft::VoteRequest>(message.body);
       if (const auto known = campaigns ? replica->membership().Of(message.from) : std::nullopt;
           known.has_value() && known->incarnation.is_none()) {
         context_.Send(from, *known);
@@ -69,7 +62,13 @@ bool ReplicaTable::MayBecome(ShardId shard, ReplicaId replica) const {
 void ReplicaTable::OnMembershipQuestion(NodeId from, const MembershipQuestion& question) {
   const Replica* replica = Find(question.group);
   if (replica == nullptr || question.member.node != from) return;
-  if (const auto answer = replica->membership().Of(question.member); answer.has_value()) {
+  if (replica->HasLeader() && replica->history_check().IsStranger(question.member)) {
+    // It was added in a history that the group lacks, so no committed entry will ever remove it.
+    context_.Send(from, MembershipAnswer{.group = question.group,
+                                         .member = question.member,
+                                         .incarnation = {},
+                                         .log = replica->Committed()});
+  } else if (const auto answer = replica->membership().Of(question.member); answer.has_value()) {
     context_.Send(from, *answer);
   }
 }
@@ -136,7 +135,9 @@ void ReplicaTable::AskAboutReplicas() {
     }
     const MembershipQuestion question{.group = shard, .member = member};
     for (size_t i = 0; i < asked; ++i) {
-      context_.outbox.Add(peers[(first + i) % peers.size()], question);
+      const NodeId peer = peers[(first + i) % peers.size()];
+      if (Replica* const replica = Find(shard)) replica->history_check().Introduce(peer);
+      context_.outbox.Add(peer, question);
     }
   };
   for (const auto& [shard, failed] : failed_) {

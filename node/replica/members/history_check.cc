@@ -37,19 +37,30 @@ void HistoryCheck::Send(const raft::Message& message) {
         return history.HasChecksumOf(entry.index);
       });
   if (is_ahead || has_checksum || ((message.is_probe || asks_for_vote) && !history.empty())) {
-    const bool leads = shared_.IsLeader() && !asks_for_vote;
-    context_.outbox.Add(
-        message.to.node,
-        HistoryReport{.group = shared_.shard,
-                      .from = shared_.self,
-                      .to = message.to,
-                      .term = shared_.core.term(),
-                      .log = {history.Newest(kTermsInReport), shared_.commit_in_history},
-                      .leader_last_index = leads ? shared_.core.last_index() : LogIndex(),
-                      .is_receiver_ahead = is_ahead,
-                      .precedes_append = append != nullptr});
+    HistoryReport report = ReportTo(message.to);
+    if (shared_.IsLeader() && !asks_for_vote) report.leader_last_index = shared_.core.last_index();
+    report.is_receiver_ahead = is_ahead;
+    report.precedes_append = append != nullptr;
+    context_.outbox.Add(message.to.node, report);
   }
   context_.outbox.Add(message);
+}
+
+void HistoryCheck::Introduce(NodeId peer) {
+  if (shared_.copy_history.log.empty()) return;
+  HistoryReport report = ReportTo({peer, ReplicaId()});
+  // Questions take the channel of appends.
+  report.precedes_append = true;
+  context_.outbox.Add(peer, report);
+}
+
+HistoryReport HistoryCheck::ReportTo(const raft::Member& member) const {
+  return {.group = shared_.shard,
+          .from = shared_.self,
+          .to = member,
+          .term = shared_.core.term(),
+          .log = {shared_.copy_history.log.Newest(kTermsInReport), shared_.commit_in_history},
+          .leader_last_index = {}};
 }
 
 void HistoryCheck::OnReport(const HistoryReport& report) {

@@ -25,6 +25,8 @@ class HistoryCheck {
   void OnAppend(std::span<const raft::Entry> entries);
   // Sends a message of the core, behind a HistoryReport if the receiver needs one.
   void Send(const raft::Message& message);
+  // Sends a report ahead of a MembershipQuestion, because the peer may not know this replica.
+  void Introduce(NodeId peer);
 
   void OnReport(const HistoryReport& report);
   // Whether the core may have the message.
@@ -56,6 +58,7 @@ class HistoryCheck {
   bool IsEnabled() const { return context_.node.cluster_version >= kv::kVersionWithKeptReplicas; }
   bool IsContradictedBy(const raft::Member& member) const;
   bool IsAhead(const raft::Member& follower) const;
+  HistoryReport ReportTo(const raft::Member& member) const;
   Agreement Judge(const HistoryReport& report) const;
   Contradiction& Note(const raft::Member& member);
 
