@@ -58,7 +58,7 @@ bool ReplicaTable::MayDelete(const MembershipAnswer& answer) {
       return false;
     cause = storage::KeepCause::kContradicted;
     KeepChildrenThatGroupLacks(answer);
-    // Only the answers about their parent tell that the children must go, so the parent goes last.
+    // A child that has a leader learns its fate only from these answers, so the parent goes last.
     if (!keeping_.empty()) return false;
   }
   if (cause.has_value()) Keep(shard, *cause, /*is_removed=*/true);
@@ -74,7 +74,10 @@ void ReplicaTable::KeepChildrenThatGroupLacks(const MembershipAnswer& answer) {
       return origin.parent == answer.group &&
              answer.log.Compare({own.history, origin.split}) == Agreement::kDifferent;
     };
-    if (std::ranges::any_of(replica->origins(), is_lost)) children.push_back(shard);
+    // A child that has a leader goes only with this node's replica of its parent.
+    const bool gives_way =
+        !answer.member.replica.is_none() || replica->history_check().HasBeenLeaderless();
+    if (gives_way && std::ranges::any_of(replica->origins(), is_lost)) children.push_back(shard);
   }
   for (const ShardId child : children) {
     Keep(child, storage::KeepCause::kContradicted, /*is_removed=*/true);

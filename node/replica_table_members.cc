@@ -62,6 +62,8 @@ bool ReplicaTable::MayBecome(ShardId shard, ReplicaId replica) const {
 void ReplicaTable::OnMembershipQuestion(NodeId from, const MembershipQuestion& question) {
   const Replica* replica = Find(question.group);
   if (replica == nullptr || question.member.node != from) return;
+  // A child asks about its parent's history, which counts only on the side that has a leader.
+  if (question.member.replica.is_none() && !replica->HasLeader()) return;
   if (replica->HasLeader() && replica->history_check().IsStranger(question.member)) {
     // It was added in a history that the group lacks, so no committed entry will ever remove it.
     context_.Send(from, MembershipAnswer{.group = question.group,
@@ -76,6 +78,7 @@ void ReplicaTable::OnMembershipQuestion(NodeId from, const MembershipQuestion& q
 void ReplicaTable::OnMembershipAnswer(const MembershipAnswer& answer) {
   const auto [node, replica] = answer.member;
   if (node != context_.options.node) return;
+  if (replica.is_none()) return KeepChildrenThatGroupLacks(answer);
   // The child may depend on this replica's state. The node asks about the membership again later.
   const Replica* const running = Find(answer.group);
   const bool owes_child =
@@ -147,6 +150,12 @@ void ReplicaTable::AskAboutReplicas() {
   for (const auto& [shard, replica] : running_) {
     if (replica->HasLeader()) continue;
     ask_about(shard, replica->self(), replica->failure());
+    if (replica->Committed().history.empty() || !replica->history_check().HasBeenLeaderless())
+      continue;
+    // It may stem from a split that its parent's group has lost.
+    for (const kv::ShardOrigin& origin : replica->origins()) {
+      ask_about(origin.parent, {context_.options.node, ReplicaId()}, absl::OkStatus());
+    }
   }
 }
 

@@ -28,5 +28,5 @@ MUTANTS = [
                        "(have_checksums && false)"), UNNOTICED),
     of_rollback("child_of_lost_split_stays", "The child of a split that the group lacks runs on.",
                 Change("node/replica_table_kept.cc",
-                       "    KeepChildrenThatGroupLacks(answer);\n", ""), ("liveness",)),
+                       "if (gives_way && ", "if (gives_way && false && "), ("liveness",)),
 ]

@@ -11,7 +11,6 @@ namespace {
 
 // A member that goes on campaigning or leading renews its contradiction.
 FLOTILLA_LIMIT(Duration, kContradictionLasts, 5s, 2s);
-// Longer than an election takes.
 FLOTILLA_LIMIT(Duration, kLeaderlessToGiveWay, 3s, 2s);
 // Reports are frequent, and nothing is deleted on their word.
 FLOTILLA_LIMIT(size_t, kTermsInReport, 16, 4);
@@ -129,8 +128,12 @@ bool HistoryCheck::Admits(const SnapshotOffer& offer, LogIndex index) {
   return !IsContradictedBy(offer.from);
 }
 
+bool HistoryCheck::HasBeenLeaderless() const {
+  return shared_.Now() >= had_leader_at_ + kLeaderlessToGiveWay;
+}
+
 bool HistoryCheck::GivesWayTo(const LogHistory& other) const {
-  return shared_.Now() >= had_leader_at_ + kLeaderlessToGiveWay ||
+  return HasBeenLeaderless() ||
          !shared_.copy_history.log.Newest(kTermsInReport).Precedes(other.Newest(kTermsInReport));
 }
 

@@ -35,6 +35,8 @@ class HistoryCheck {
   // histories tell.
   bool Admits(const SnapshotOffer& offer, LogIndex index);
 
+  // For longer than an election takes.
+  bool HasBeenLeaderless() const;
   // Whether this replica should give way to a side that has a leader and this other history.
   bool GivesWayTo(const LogHistory& other) const;
   // Whether the member contradicts this replica, and belongs only to the other side's

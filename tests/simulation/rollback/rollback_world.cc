@@ -371,7 +371,8 @@ std::string RollbackWorld::WhatShardsLack() const {
   for (const NodeIndex node : all_) {
     if (run_.host->node(node) == nullptr) return "node " + std::to_string(node) + " is down";
     for (const node::ReplicaStatus& replica : run_.host->node(node)->Status().replicas) {
-      if (leaders.contains(replica.shard)) continue;
+      // A replica that has never received a state cannot tell which split it stems from.
+      if (leaders.contains(replica.shard) || replica.shard_version == 0) continue;
       return "shard " + ToString(replica.shard) + " stays on node " + std::to_string(node) +
              " without a leader";
     }
@@ -384,7 +385,8 @@ std::string RollbackWorld::WhatReplicaLacks(const node::ReplicaStatus& leader,
   const std::string name = "shard " + ToString(leader.shard) + " on node " + std::to_string(node);
   const std::optional<node::ReplicaStatus> replica = run_.host->ReplicaOf(node, leader.shard);
   if (!HasMemberOn(leader.raft.configuration.AllMembers(), NodeOf(node))) {
-    return replica.has_value() ? name + " stays after its removal" : "";
+    return replica.has_value() && replica->shard_version != 0 ? name + " stays after its removal"
+                                                              : "";
   }
   if (!replica.has_value() || replica->failed || replica->raft.leader != leader.raft.self) {
     return name + " does not follow its leader";
