@@ -78,7 +78,12 @@ void ReplicaTable::OnMembershipQuestion(NodeId from, const MembershipQuestion& q
 void ReplicaTable::OnMembershipAnswer(const MembershipAnswer& answer) {
   const auto [node, replica] = answer.member;
   if (node != context_.options.node) return;
-  if (replica.is_none()) return KeepChildrenThatGroupLacks(answer);
+  if (replica.is_none()) {
+    // If this node's replica of the parent is on the child's side, the two go together or not at
+    // all.
+    if (CommittedHere(answer.group).Compare(answer.log) == Agreement::kDifferent) return;
+    return KeepChildrenThatGroupLacks(answer);
+  }
   // The child may depend on this replica's state. The node asks about the membership again later.
   const Replica* const running = Find(answer.group);
   const bool owes_child =

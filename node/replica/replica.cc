@@ -152,6 +152,7 @@ void Replica::OnPeerLost(NodeId node) {
 
 void Replica::OnPeerConnected(NodeId node) {
   if (!shared_.phase.is_running()) return;
+  history_check_.OnPeerConnected();
   shared_.core.PeerConnected(node);
   if (shared_.core.HasOutputs()) shared_.RequestTurn();
 }

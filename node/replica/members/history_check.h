@@ -20,6 +20,8 @@ class HistoryCheck {
       : shared_(shared), context_(shared.context), had_leader_at_(shared.Now()) {}
 
   void Tick();
+  // Its own side gets the time for an election with that peer, before the replica gives way.
+  void OnPeerConnected() { had_leader_at_ = shared_.Now(); }
 
   // Call before the entries go to the log, so that the stored history never lags behind it.
   void OnAppend(std::span<const raft::Entry> entries);
@@ -68,7 +70,7 @@ class HistoryCheck {
   ReplicaContext& context_;
   // The two sides may have given the same replica id to different nodes.
   std::map<std::pair<NodeId, ReplicaId>, Contradiction> contradictions_;
-  // The last tick at which it had a leader, or its start.
+  // The last tick at which it had a leader, its start, or the last new connection.
   MonoTime had_leader_at_;
   // The followers that have committed entries beyond this leader's log, and in which term.
   std::map<ReplicaId, Term> ahead_;
