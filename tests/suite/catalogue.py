@@ -31,7 +31,8 @@ SEEDS = {"release": 1000, "asan": 100, "asan-ci": 40, "tsan": 20}
 FEW_SEEDS = 160
 # It also leaves these to CI, as well as what needs Go.
 NOT_IN_MAKE_TEST = tuple(ROOT / "tests" / path for path in (
-    "integration/http/test_console.py", "integration/migration", "integration/operations",
+    "integration/cli", "integration/http/test_console.py", "integration/migration",
+    "integration/network", "integration/operations", "integration/process",
     "integration/python_client", "integration/releases", "bench", "chaos"))
 # These sanitizers slow the larger binaries down too much for one job.
 SHARDS = {"asan": 4, "tsan": 8}
