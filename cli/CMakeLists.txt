@@ -16,6 +16,7 @@ flotilla_library(cli_commands
     backup/kept_diff.cc
     backup/new_dirs.cc
     backup/opened_backup.cc
+    backup/restore_counts.cc
     backup/scratch_dir.cc
     backup/tar_stream.cc
     bundle/bundle_command.cc
@@ -112,6 +113,7 @@ flotilla_library(cli_commands
     backup/kept_diff.h
     backup/new_dirs.h
     backup/opened_backup.h
+    backup/restore_counts.h
     backup/scratch_dir.h
     backup/tar_stream.h
     bundle/bundle_command.h

@@ -22,6 +22,7 @@
 #include "cli/backup/grpc_backup_client.h"
 #include "cli/backup/new_dirs.h"
 #include "cli/backup/opened_backup.h"
+#include "cli/backup/restore_counts.h"
 #include "cli/backup/tar_stream.h"
 #include "cli/io/client_port.h"
 #include "cli/io/entry_fields.h"
@@ -278,14 +279,7 @@ std::string CountsOf(const backup::LiveRestoreProgress& progress) {
 
 void PrintLiveRestore(Context& context, const BackupArguments& arguments, WallTime time,
                       const backup::LiveRestoreProgress& done) {
-  context.MakePrinter().Print({{"time", TextOf(time)},
-                               {"restored", done.restored, Field::Use::kValue},
-                               {"overwritten", done.overwritten},
-                               {"skipped", done.skipped},
-                               {"expired", done.expired}});
-  context.Confirm(
-      (arguments.dry_run ? "Would restore " : "Restored ") + CountOfKeys(done.restored) + "." +
-      (done.skipped > 0 ? " Skipped keys already exist; --overwrite replaces them." : ""));
+  PrintRestoreCounts(context, {{"time", TextOf(time)}}, done, arguments.dry_run);
   std::ostream& err = context.environment().err;
   if (done.restored + done.skipped + done.expired == 0) {
     err << "note:  the backup has no such keys at this time; to undo a delete, choose a time "

@@ -13,6 +13,7 @@
 #include "base/status_macros.h"
 #include "cli/backup/kept_diff.h"
 #include "cli/backup/opened_backup.h"
+#include "cli/backup/restore_counts.h"
 #include "cli/io/client_port.h"
 #include "cli/io/entry_fields.h"
 #include "cli/io/progress.h"
@@ -113,13 +114,7 @@ absl::Status RestoreKept(Context& context, const KeptArguments& arguments,
       backup::RestoreLive(shard, std::bind_front(&DatabaseWriters::Get, &writers), options));
   progress.Clear();
   FLOTILLA_RETURN_IF_ERROR(ToAbsl(context.databases().ConfirmCluster()));
-  context.MakePrinter().Print({{"restored", done.restored, Field::Use::kValue},
-                               {"overwritten", done.overwritten},
-                               {"skipped", done.skipped},
-                               {"expired", done.expired}});
-  context.Confirm(
-      (arguments.dry_run ? "Would restore " : "Restored ") + CountOfKeys(done.restored) + "." +
-      (done.skipped > 0 ? " Skipped keys already exist; --overwrite replaces them." : ""));
+  PrintRestoreCounts(context, {}, done, arguments.dry_run);
   return absl::OkStatus();
 }
 
