@@ -64,6 +64,7 @@ flotilla_library(client_core
     shell/handles/transact_workers.cc
     shell/handles/watch_state.cc
     shell/handles/forks.cc
+    shell/handles/grpc_poll_set.cc
     shell/handles/future.cc
     shell/scan.cc
     shell/transact/attempt_queue.cc
@@ -113,6 +114,7 @@ flotilla_library(client_core
     shell/handles/blocking.h
     shell/handles/coordinator.h
     shell/handles/forks.h
+    shell/handles/grpc_poll_set.h
     shell/handles/lease_state.h
     shell/handles/lock_wait.h
     shell/handles/mirror_state.h

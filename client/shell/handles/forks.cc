@@ -10,6 +10,7 @@
 
 #include "base/check.h"
 #include "base/mutex.h"
+#include "client/shell/handles/grpc_poll_set.h"
 #include "flotilla/future.h"
 #include <grpc/grpc.h>
 #include <grpcpp/support/channel_arguments.h>
@@ -45,17 +46,17 @@ class OpenClients {
 
   void BeforeFork() ABSL_NO_THREAD_SAFETY_ANALYSIS {
     mu_.Lock();
-    is_in_use_ = IsForkedChild() || count_ > 0 || !AwaitGrpcShutdown();
+    is_in_use_ = IsForkedChild() || count_ > 0 ||
+                 (closed_at_.has_value() && !(AwaitGrpcShutdown() && poll_set_.Find()));
   }
   void InParent() ABSL_NO_THREAD_SAFETY_ANALYSIS { mu_.Unlock(); }
   void InChild() ABSL_NO_THREAD_SAFETY_ANALYSIS {
-    if (is_in_use_) fork_depth.fetch_add(1, std::memory_order_relaxed);
+    if (is_in_use_ || !poll_set_.Replace()) fork_depth.fetch_add(1, std::memory_order_relaxed);
     mu_.Unlock();
   }
 
  private:
   bool AwaitGrpcShutdown() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
-    if (!closed_at_.has_value()) return true;
     ForkClock::time_point needed_at = *closed_at_;
     // The question blocks while a shutdown is under way.
     while (grpc_is_initialized() != 0) {
@@ -70,6 +71,7 @@ class OpenClients {
   Mutex mu_;
   size_t count_ ABSL_GUARDED_BY(mu_) = 0;
   std::optional<ForkClock::time_point> closed_at_ ABSL_GUARDED_BY(mu_);
+  GrpcPollSet poll_set_ ABSL_GUARDED_BY(mu_);
   bool is_in_use_ ABSL_GUARDED_BY(mu_) = false;  // during a fork
 };
 

@@ -9,6 +9,8 @@
 #include <csignal>
 #include <cstdio>
 #include <cstdlib>
+#include <filesystem>
+#include <fstream>
 #include <functional>
 #include <future>
 #include <memory>
@@ -208,6 +210,27 @@ TEST(ClientAfterFork, TheChildConnectsIfTheLastClientHasJustClosed) {
     };
     EXPECT_EQ(InChild(work), 0);
   }
+}
+
+// If they did, the parent's next client would take the child's events.
+TEST(ClientAfterFork, TheChildsSocketsJoinNoEpollSetOfTheParent) {
+  const auto polled_by_parent = [] {
+    int count = 0;
+    const std::string directory = "/proc/" + std::to_string(getppid()) + "/fdinfo";
+    for (const auto& file : std::filesystem::directory_iterator(directory)) {
+      std::ifstream lines(file.path());
+      for (std::string line; std::getline(lines, line);) count += line.starts_with("tfd:") ? 1 : 0;
+    }
+    return count;
+  };
+  ASSERT_TRUE(NewClient()->Put("fork/k", "v").ok());
+  const auto work = [&] {
+    const int before = polled_by_parent();
+    const std::unique_ptr<Client> client = NewClient();
+    EXPECT_TRUE(client->Put("fork/k", "v").ok());
+    EXPECT_EQ(polled_by_parent(), before);
+  };
+  EXPECT_EQ(InChild(work), 0);
 }
 
 TEST(ClientAfterFork, TheChildConnectsIfTheLastClientHasMetANodeThatIsDown) {
