@@ -5,9 +5,14 @@
 #include <map>
 #include <utility>
 
+#include "base/limit.h"
+
 namespace flotilla::client {
 
 namespace {
+
+// Taking the map of a node that merely lags costs one more refusal.
+FLOTILLA_LIMIT(uint32_t, kOlderMapsIgnored, 8, 1);
 
 bool ByFirstSlot(const ShardRoute& a, const ShardRoute& b) {
   return a.descriptor.slot_range.first < b.descriptor.slot_range.first;
@@ -28,6 +33,13 @@ bool RouteTable::Update(const ShardMap& map, OnSplit on_split) {
   if (!map.cluster.is_none() && map.cluster != cluster_) return false;
   std::map<ShardId, const ShardRoute*> by_id;
   for (const ShardRoute& route : shards_) by_id.emplace(route.descriptor.shard, &route);
+  const auto is_older = [&by_id](const ShardRoute& route) {
+    const ShardRoute* const known = by_id[route.descriptor.shard];
+    return known != nullptr && known->descriptor.version > route.descriptor.version;
+  };
+  older_maps_in_a_row_ = std::ranges::any_of(map.shards, is_older) ? older_maps_in_a_row_ + 1 : 0;
+  const bool takes_older = older_maps_in_a_row_ > kOlderMapsIgnored;
+  if (takes_older) older_maps_in_a_row_ = 0;
   std::vector<ShardRoute> fresh;
   fresh.reserve(map.shards.size());
   for (const ShardRoute& route : map.shards) {
@@ -36,8 +48,7 @@ bool RouteTable::Update(const ShardMap& map, OnSplit on_split) {
       const ShardRoute* parent = Find(route.descriptor.slot_range.first);
       if (parent != nullptr) on_split(route.descriptor.shard, parent->descriptor.shard);
     }
-    const bool outdated = known != nullptr && known->descriptor.version > route.descriptor.version;
-    fresh.push_back(outdated ? *known : route);
+    fresh.push_back(is_older(route) && !takes_older ? *known : route);
     // A map that names no leader leaves the known leader in place.
     std::string& leader = fresh.back().leader_endpoint;
     if (leader.empty() && known != nullptr) leader = known->leader_endpoint;

@@ -190,6 +190,18 @@ TEST(RouteTable, ANewerShardOutlivesAnOlderMap) {
   EXPECT_EQ(routes.Find(ShardId(1))->descriptor.slot_range.last.value, 49);
 }
 
+TEST(RouteTable, GivesUpASplitThatAllRecentMapsLack) {
+  RouteTable routes;
+  for (int round = 0; round < 2; ++round) {
+    routes.Update({{Route(1, 0, 49, 5, "a"), Route(2, 50, 99, 5, "b")}, {}});
+    for (int map = 0; map < 8; ++map) routes.Update({{Route(1, 0, 99, 4, "a")}, {}});
+    ASSERT_EQ(routes.shards().size(), 2);
+  }
+  routes.Update({{Route(1, 0, 99, 4, "a")}, {}});
+  ASSERT_EQ(routes.shards().size(), 1);
+  EXPECT_EQ(routes.Find(sharding::Slot{70})->descriptor.version, 4);
+}
+
 TEST(RouteTable, WhatAMapDoesNotTellOfStaysAsItWasKnown) {
   RouteTable routes;
   routes.Update({{Route(1, 0, 49, 1, "a"), Route(2, 50, 99, 1, "b")}, {}});
