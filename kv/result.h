@@ -99,8 +99,8 @@ struct CommandResult {
   std::string session_token;
   // This is the recorded answer to an earlier attempt; the write did not run again.
   bool replayed = false;
-  // Of the write, while a session stores this answer (kv/sessions/fingerprint.h). 0: it has none,
-  // and goes to any write with its sequence number.
+  // The write's fingerprint, while a session stores this answer (kv/sessions/fingerprint.h). If it
+  // is 0, any write with the same sequence number gets the answer.
   uint32_t fingerprint = 0;
   // The steps of a transaction across shards have one. A vector keeps other results small.
   std::vector<Vote> votes{};

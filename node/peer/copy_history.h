@@ -28,7 +28,7 @@ struct CopyHistory {
   Ancestors ancestors{};
   // The replica has had its state since this index, or for longer.
   LogIndex copied_at{};
-  // Of the entries in its state and in its log.
+  // The history of the entries in the replica's state and in its log.
   LogHistory log{};
 
   // Of an initial node, and of a replica that has agreed with all others since it was copied.

@@ -59,10 +59,8 @@ bool LogHistory::ShowsRivalLeaders(const LogHistory& other) const {
   return std::ranges::any_of(terms_, [&](const TermStart& own) {
     const auto theirs = std::ranges::find(other.terms_, own.term, &TermStart::term);
     if (theirs == other.terms_.end()) return false;
-    const bool have_checksums =
-        own.index == theirs->index && own.checksum.has_value() && theirs->checksum.has_value();
-    const LogIndex shared = have_checksums ? own.index.next() : std::min(own.index, theirs->index);
-    return Compare(other, shared) == Agreement::kDifferent;
+    return own.HasOtherSecondEntry(*theirs) ||
+           Compare(other, std::min(own.index, theirs->index)) == Agreement::kDifferent;
   });
 }
 
@@ -75,10 +73,7 @@ bool LogHistory::Precedes(const LogHistory& other) const {
     const TermStart* const theirs = other.Covering(start.index);
     if (own == nullptr || theirs == nullptr) continue;
     if (own->term != theirs->term) return own->term < theirs->term;
-    const bool have_checksums =
-        own->index == theirs->index && own->checksum.has_value() && theirs->checksum.has_value();
-    if (have_checksums && own->checksum != theirs->checksum)
-      return own->checksum < theirs->checksum;
+    if (own->HasOtherSecondEntry(*theirs)) return own->checksum < theirs->checksum;
   }
   return false;
 }
@@ -100,9 +95,7 @@ bool LogHistory::ContradictsUpTo(const LogHistory& other, LogIndex index) const 
   return std::ranges::any_of(terms_, [&](const TermStart& own) {
     const TermStart* const theirs = own.index <= index ? other.Covering(own.index) : nullptr;
     if (theirs == nullptr) return false;
-    const bool have_checksums = own.index == theirs->index && own.index < index &&
-                                own.checksum.has_value() && theirs->checksum.has_value();
-    return own.term != theirs->term || (have_checksums && own.checksum != theirs->checksum);
+    return own.term != theirs->term || (own.index < index && own.HasOtherSecondEntry(*theirs));
   });
 }
 

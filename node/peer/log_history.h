@@ -17,8 +17,8 @@ namespace flotilla::node {
 
 enum class Agreement : uint8_t { kUnknown, kSame, kDifferent };
 
-// It is empty before kv::kVersionWithKeptReplicas, and nothing is known of the entries before its
-// first term.
+// A history is empty before kv::kVersionWithKeptReplicas, and says nothing about the entries before
+// its first term.
 class LogHistory {
  public:
   static constexpr size_t kTermsMax = 128;
@@ -56,10 +56,13 @@ class LogHistory {
   struct TermStart {
     Term term;
     LogIndex index;
-    // Of the entry after `index`, once there is one in this term. A node that has forgotten its
+    // The checksum of the term's second entry, once there is one. A node that has forgotten its
     // vote can give a term a second leader, whose no-op is the same but whose next entry is not.
     std::optional<uint32_t> checksum{};
 
+    bool HasOtherSecondEntry(const TermStart& other) const {
+      return index == other.index && checksum && other.checksum && checksum != other.checksum;
+    }
     static void Fields(auto& self, auto& codec) { codec(self.term, self.index, self.checksum); }
     friend bool operator==(const TermStart&, const TermStart&) = default;
   };
