@@ -146,7 +146,7 @@ class Replica {
   SnapshotSender sender_;
   LogTrimmer trimmer_;
   ShardSplitter splitter_;
-  LeaderMaintenance maintenance_{shared_, requests_, splitter_};
+  LeaderMaintenance maintenance_{shared_, requests_, splitter_, history_check_};
   Scrubber scrubber_;
   SnapshotInstaller installer_;
   BackupReaders backups_{shared_, trimmer_};

@@ -163,9 +163,11 @@ void ChangeFeeds::Pull(sharding::Slot first) {
   node_.Read({.context = ContextOfWatchRequest(now),
               .level = is_fresh ? node::ReadLevel::kStale : node::ReadLevel::kLinearizable,
               .read = {.operation = changes}},
-             lifetime_.Guard([this, first, now](node::ReadReply reply) {
-               if (!reply.error.ok()) return OnFailure(feeds_.at(first), reply.error, now);
-               OnPage(feeds_.at(first), std::move(reply), now);
+             lifetime_.Guard([this, first, now, is_fresh](node::ReadReply reply) {
+               ChangeFeed& pulled = feeds_.at(first);
+               if (!reply.error.ok()) return OnFailure(pulled, reply.error, now);
+               if (!is_fresh && reply.result.revision < pulled.end_) return OnLostChanges(first);
+               OnPage(pulled, std::move(reply), now);
              }));
 }
 
@@ -196,6 +198,14 @@ void ChangeFeeds::OnPage(ChangeFeed& feed, node::ReadReply reply, MonoTime sent)
   if (is_complete) feed.NoteFreshness(reply.result, sent - reply.lag);
   // The watches that were woken respond first.
   executor_.Post(lifetime_.Guard([this, first = feed.slots_.first] { Pull(first); }));
+}
+
+// A linearizable read is never behind the feed, unless the feed has followed a history that its
+// shard has given up (decision 55).
+void ChangeFeeds::OnLostChanges(sharding::Slot first) {
+  const sharding::SlotRange slots = feeds_.extract(first).mapped().slots_;
+  const node::Error error = node::Compacted("the shard has lost changes that were delivered");
+  for (FeedReader* const reader : readers_.ReadersOf(slots)) reader->Fail(error);
 }
 
 void ChangeFeeds::OnFailure(ChangeFeed& feed, const node::Error& error, MonoTime sent) {

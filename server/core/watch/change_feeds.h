@@ -107,6 +107,7 @@ class ChangeFeeds {
   void PullAt(MonoTime when, sharding::Slot first);
   void Pull(sharding::Slot first);
   void OnPage(ChangeFeed& feed, node::ReadReply reply, MonoTime sent);
+  void OnLostChanges(sharding::Slot first);
   void OnFailure(ChangeFeed& feed, const node::Error& error, MonoTime sent);
   void WakeAllReaders(const ChangeFeed& feed) const;
 

@@ -10,6 +10,7 @@ from collections.abc import Callable
 import pytest
 import redis
 
+from chaos.clusters import processes
 from chaos.clusters.grpc_cluster import GrpcCluster
 from chaos.clusters.node import Node, wait_until_ready
 from chaos.clusters.processes import wait_until
@@ -99,6 +100,51 @@ def test_the_only_copy_of_lost_writes_is_kept_and_can_be_put_back(
               "xargs -n1 flotilla kept discard")
     wait_until(lambda: not problems(shell), "the cluster is healthy")
     wait_until(lambda: metric(witness, "flotilla_replicas_kept") == 0, "the gauge is back at 0")
+
+
+def test_a_watch_that_has_seen_lost_writes_lists_its_keys_again(
+        make_cluster: Callable[..., GrpcCluster], program: pathlib.Path,
+        tmp_path: pathlib.Path) -> None:
+    cluster = make_cluster(3, ["--shards=1", "--balance=false"]).start()
+    restored, witness, absent = cluster.nodes
+    shell = Shell(program, restored, tmp_path)
+    output = tmp_path / "watch.txt"
+
+    def watched() -> set[str]:
+        since_reset = output.read_text().rpartition("RESET")[2]
+        return set(re.findall(r"^PUT\t(\S+)", since_reset, re.MULTILINE))
+
+    shell.run("flotilla put k/old 1")
+    watch = processes.start([program.with_name("flotilla"), f"--endpoints={restored.client}",
+                             "watch", "--prefix", "k/", "--initial"], output)
+    try:
+        wait_until(lambda: watched() == {"k/old"}, "the watch has listed its keys")
+        absent.terminate()
+        restored.terminate()
+        shutil.copytree(restored.data, tmp_path / "snapshot")
+        wait_until_ready([restored.start(), witness])
+        shell.run("flotilla put k/lost 1")
+        wait_until(lambda: "k/lost" in watched(), "the watch has seen the write")
+        commit = cluster.leader().status().replicas[0].commit_index
+        wait_until(lambda: witness.status().replicas[0].commit_index >= commit, "it is committed")
+
+        # It resumes once the new history has passed its cursor.
+        watch.send_signal(signal.SIGSTOP)
+        witness.terminate()
+        restored.kill()
+        shutil.rmtree(restored.data)
+        (tmp_path / "snapshot").rename(restored.data)
+        wait_until_ready([restored.start(), absent.start()])
+        shell.run("for i in $(seq 10); do flotilla put k/$i 1 || exit; done")
+        watch.send_signal(signal.SIGCONT)
+        wait_until(lambda: "k/10" in watched(), "the watch follows the new history")
+        witness.start()
+        served = set(shell.records())
+        assert "k/lost" not in served
+        wait_until(lambda: watched() == served, "the watch has the keys that are served")
+    finally:
+        watch.kill()
+        watch.wait()
 
 
 def test_a_start_deletes_no_state_while_the_one_that_the_log_names_is_missing(
