@@ -35,6 +35,7 @@ flotilla_library(node
     peer/request_codec.cc
     placement/balancer.cc
     placement/cluster_watch.cc
+    placement/map_corrector.cc
     placement/metadata_keeper.cc
     placement/metadata_reporter.cc
     placement/load_watch.cc
@@ -157,6 +158,7 @@ flotilla_library(node
     peer/shard_order.h
     placement/balancer.h
     placement/cluster_watch.h
+    placement/map_corrector.h
     placement/metadata_keeper.h
     placement/metadata_reporter.h
     placement/load_watch.h

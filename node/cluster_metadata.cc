@@ -45,7 +45,8 @@ ClusterMetadata::ClusterMetadata(ReplicaContext& context, const ReplicaTable& re
               {.read = std::bind_front(&ClusterMetadata::ReadMetadata, this),
                .write = std::bind_front(&ClusterMetadata::WriteMetadata, this),
                .send = std::bind_front(&ClusterMetadata::Tell, this),
-               .initial_settings = std::bind_front(&ClusterMetadata::InitialSettings, this)}),
+               .initial_settings = std::bind_front(&ClusterMetadata::InitialSettings, this),
+               .cluster_version = [&context] { return context.node.cluster_version; }}),
       balancer_(BalancerOptionsOf(context.options, {}), context.env.logger,
                 {.send = std::bind_front(&ClusterMetadata::SendOrder, this),
                  .record = std::bind_front(&ClusterMetadata::RecordOperations, this),
@@ -171,7 +172,7 @@ void ClusterMetadata::TickBalancer() {
 ClusterReports ClusterMetadata::ReportsForBalancer(const kv::Metadata& metadata) const {
   ClusterReports reports = Reports(metadata);
   std::vector<ShardReport> own = MetadataReplica()->Report();
-  if (own.empty()) return reports;
+  if (own.empty() || own.front().claim.configuration.index.is_none()) return reports;
   // The metadata shard is never split.
   own.front().claim.counters = {};
   own.front().load_sample = {};

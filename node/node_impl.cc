@@ -175,7 +175,8 @@ void NodeImpl::MakeParts() {
   peers_ = std::make_unique<PeerTable>(HelloOf(options_, *dir_).self, *reporter_);
   ReplicaTable::Port port{
       .fatal = std::bind_front(&NodeImpl::Fatal, this),
-      .elsewhere = [this](ShardId shard) { return locator_->Elsewhere({.shard = shard}, ""); }};
+      .elsewhere = [this](ShardId shard) { return locator_->Elsewhere({.shard = shard}, ""); },
+      .map = reporter_->map()};
   replicas_ =
       std::make_unique<ReplicaTable>(*context_, *peers_, random_, *cleanup_, std::move(port));
   metadata_ =

@@ -33,6 +33,8 @@ class ReplicaTable {
     std::function<void(absl::Status)> fatal;
     // Makes the answer for requests that waited at a removed replica.
     std::function<Error(ShardId)> elsewhere;
+    // The node's copy of the shard map.
+    const sharding::ShardMap& map;
   };
 
   ReplicaTable(ReplicaContext& context, const PeerTable& peers, Random& random, Sequence& cleanup,
@@ -90,6 +92,7 @@ class ReplicaTable {
  private:
   struct PendingKeep {
     storage::KeptDescription description;
+    std::vector<ShardId> after;  // the replicas that must move first
     std::shared_ptr<void> job{};
     MonoTime retry_at{};
   };
@@ -109,6 +112,7 @@ class ReplicaTable {
   int CountWorthRewriting(const std::vector<ShardId>& pinning, uint64_t closed_bytes) const;
   bool WasRemoved(ShardId shard, ReplicaId replica) const;
   bool MayBecome(ShardId shard, ReplicaId replica) const;
+  bool MayHaveAnotherSide(const Replica& replica) const;
   bool IsAwaitedFromParent(const MembershipAnswer& answer) const;
   bool Holds(ShardId shard, ReplicaId replica) const;
   CommittedLog CommittedHere(ShardId shard) const;
@@ -116,7 +120,8 @@ class ReplicaTable {
   bool MayDelete(const MembershipAnswer& answer);
   void KeepChildrenThatGroupLacks(const MembershipAnswer& answer);
   bool IsOfAnotherParent(const MembershipAnswer& answer) const;
-  void Keep(ShardId shard, storage::KeepCause cause, bool is_removed);
+  void Keep(ShardId shard, storage::KeepCause cause, bool is_removed,
+            std::vector<ShardId> after = {});
   void OnKept(ShardId shard, const absl::StatusOr<std::optional<storage::KeptReplica>>& kept);
   void RemoveKept(ShardId shard);
   void FindKept();

@@ -45,7 +45,7 @@ CommittedLog ReplicaTable::CommittedHere(ShardId shard) const {
 bool ReplicaTable::MayDelete(const MembershipAnswer& answer) {
   const ShardId shard = answer.group;
   const Replica* const running = Find(shard);
-  std::optional<storage::KeepCause> cause = running ? running->KeepCause() : std::nullopt;
+  const std::optional<storage::KeepCause> cause = running ? running->KeepCause() : std::nullopt;
   const CommittedLog own = CommittedHere(shard);
   const Agreement agreement = own.Compare(answer.log);
   // A member that has committed less cannot vouch for the rest. The node asks again.
@@ -56,10 +56,14 @@ bool ReplicaTable::MayDelete(const MembershipAnswer& answer) {
     // The other side has removed it, but its own side may be the one that goes on.
     if (running != nullptr && !running->history_check().GivesWayTo(answer.log.history))
       return false;
-    cause = storage::KeepCause::kContradicted;
     KeepChildrenThatGroupLacks(answer);
-    // A child that has a leader learns its fate only from these answers, so the parent goes last.
-    if (!keeping_.empty()) return false;
+    // The parent stops at once, or its side could still win without the children. But it moves
+    // last, because after a crash a child that has a leader learns its fate only from these
+    // answers.
+    std::vector<ShardId> earlier;
+    for (const auto& [other, keep] : keeping_) earlier.push_back(other);
+    Keep(shard, storage::KeepCause::kContradicted, /*is_removed=*/true, std::move(earlier));
+    return false;
   }
   if (cause.has_value()) Keep(shard, *cause, /*is_removed=*/true);
   return !cause.has_value();
@@ -94,7 +98,8 @@ bool ReplicaTable::IsOfAnotherParent(const MembershipAnswer& answer) const {
          (differs(*answer.origin) || std::ranges::any_of(answer.earlier_origins, differs));
 }
 
-void ReplicaTable::Keep(ShardId shard, storage::KeepCause cause, bool is_removed) {
+void ReplicaTable::Keep(ShardId shard, storage::KeepCause cause, bool is_removed,
+                        std::vector<ShardId> after) {
   const absl::Status why = absl::DataLossError(
       "it may hold the last copy of some writes, and is being moved to the directory kept/");
   std::shared_ptr<Replica> stopped;
@@ -110,7 +115,7 @@ void ReplicaTable::Keep(ShardId shard, storage::KeepCause cause, bool is_removed
                                              .cause = cause,
                                              .is_removed = is_removed,
                                              .time = context_.env.clock.WallNow()};
-  const bool is_new = keeping_.emplace(shard, PendingKeep{description}).second;
+  const bool is_new = keeping_.emplace(shard, PendingKeep{description, std::move(after)}).second;
   FLOTILLA_CHECK(is_new);
   // The answers come last, because each may bring the next request.
   if (stopped != nullptr) stopped->FailAll(port_.elsewhere(shard));
@@ -119,7 +124,8 @@ void ReplicaTable::Keep(ShardId shard, storage::KeepCause cause, bool is_removed
 void ReplicaTable::ContinueKeeping() {
   const MonoTime now = context_.env.clock.Now();
   for (auto& [shard, keep] : keeping_) {
-    if (keep.job != nullptr || now < keep.retry_at) continue;
+    std::erase_if(keep.after, [this](ShardId other) { return !keeping_.contains(other); });
+    if (keep.job != nullptr || !keep.after.empty() || now < keep.retry_at) continue;
     if (context_.retired.IsOpen(context_.dir.ShardPath(shard))) continue;
     keep.job = KeepReplica(keep.description, context_,
                            std::bind_front(&ReplicaTable::OnKept, this, shard));

@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "base/limit.h"
+#include "kv/metadata/metadata.h"
 #include "node/replica_table.h"
 
 namespace flotilla::node {
@@ -11,6 +12,19 @@ namespace flotilla::node {
 namespace {
 
 FLOTILLA_LIMIT(size_t, kPeersAskedAtOnce, 16, 2);
+
+std::optional<MembershipAnswer> AnswerOf(const Replica& replica, const raft::Member& member) {
+  // A child asks about its parent's history with no replica id.
+  const bool is_contradicted = replica.history_check().IsContradictedBy(member);
+  // Another history counts only if it has a leader. Otherwise both sides could give way.
+  if ((is_contradicted || member.replica.is_none()) && !replica.HasLeader()) return std::nullopt;
+  if (is_contradicted && std::ranges::count(replica.configuration().AllMembers(), member) == 0) {
+    // It was added in a history that the group lacks, so no committed entry will ever remove it.
+    return MembershipAnswer{
+        .group = replica.shard(), .member = member, .incarnation = {}, .log = replica.Committed()};
+  }
+  return replica.membership().Of(member);
+}
 
 }  // namespace
 
@@ -23,7 +37,7 @@ void ReplicaTable::DeliverRaft(NodeId from, raft::Message message) {
     if (target == replica->self().replica) {
       // A removed member that campaigns has missed its removal.
       const bool campaigns = std::holds_alternative<raft::VoteRequest>(message.body);
-      if (const auto known = campaigns ? replica->membership().Of(message.from) : std::nullopt;
+      if (const auto known = campaigns ? AnswerOf(*replica, message.from) : std::nullopt;
           known.has_value() && known->incarnation.is_none()) {
         context_.Send(from, *known);
       }
@@ -62,17 +76,7 @@ bool ReplicaTable::MayBecome(ShardId shard, ReplicaId replica) const {
 void ReplicaTable::OnMembershipQuestion(NodeId from, const MembershipQuestion& question) {
   const Replica* replica = Find(question.group);
   if (replica == nullptr || question.member.node != from) return;
-  // A child asks about its parent's history, which counts only on the side that has a leader.
-  if (question.member.replica.is_none() && !replica->HasLeader()) return;
-  if (replica->HasLeader() && replica->history_check().IsStranger(question.member)) {
-    // It was added in a history that the group lacks, so no committed entry will ever remove it.
-    context_.Send(from, MembershipAnswer{.group = question.group,
-                                         .member = question.member,
-                                         .incarnation = {},
-                                         .log = replica->Committed()});
-  } else if (const auto answer = replica->membership().Of(question.member); answer.has_value()) {
-    context_.Send(from, *answer);
-  }
+  if (const auto answer = AnswerOf(*replica, question.member)) context_.Send(from, *answer);
 }
 
 void ReplicaTable::OnMembershipAnswer(const MembershipAnswer& answer) {
@@ -125,6 +129,15 @@ bool ReplicaTable::IsAwaitedFromParent(const MembershipAnswer& answer) const {
   return !replica->splitter().HasPassedSplit(split) && IsTransient(replica->failure());
 }
 
+// After a fork, both sides may have a leader and send each other nothing (decision 55).
+bool ReplicaTable::MayHaveAnotherSide(const Replica& replica) const {
+  if (!replica.history_check().contradicted_by().is_none()) return true;
+  const sharding::MappedShard* const mapped = port_.map.FindShard(replica.shard());
+  if (mapped == nullptr || mapped->claim.leader.node.is_none()) return false;
+  return std::ranges::count(replica.configuration().AllMembers(), mapped->claim.leader.node,
+                            &raft::Member::node) == 0;
+}
+
 // Asks the leader to replace unfit replicas, and whether leaderless ones were removed while they
 // were away. The questions go to all peers, since the leader is unknown.
 void ReplicaTable::AskAboutReplicas() {
@@ -153,7 +166,11 @@ void ReplicaTable::AskAboutReplicas() {
       ask_about(shard, {context_.options.node, failed.replica}, failed.why);
   }
   for (const auto& [shard, replica] : running_) {
-    if (replica->HasLeader()) continue;
+    // The map cannot show another side of the metadata shard, so its leader keeps looking for one.
+    if (shard == kv::kMetadataShard && replica->IsLeader() && !peers.empty()) {
+      replica->history_check().Introduce(peers[random_.Below(peers.size())]);
+    }
+    if (replica->HasLeader() && !MayHaveAnotherSide(*replica)) continue;
     ask_about(shard, replica->self(), replica->failure());
     if (replica->Committed().history.empty() || !replica->history_check().HasBeenLeaderless())
       continue;

@@ -188,19 +188,19 @@ ShardMapDelta ShardMap::Since(uint64_t since) const {
   return delta;
 }
 
-absl::Status ShardMap::Apply(const ShardMapDelta& delta) {
+absl::Status ShardMap::Apply(const ShardMapDelta& delta, std::span<const ShardId> abandoned) {
   if (delta.version <= version_) return absl::OkStatus();
   if (delta.since > version_) {
     return absl::FailedPreconditionError("the delta begins at version " +
                                          std::to_string(delta.since) + ", the map is at " +
                                          std::to_string(version_));
   }
-  std::set<ShardId> replaced;
+  std::set<ShardId> replaced(abandoned.begin(), abandoned.end());
   for (const ShardMapDelta::Item& item : delta.items) {
     FLOTILLA_RETURN_IF_ERROR(ValidateItem(item, delta.version));
     if (!replaced.insert(IdOf(item)).second) return Broken(IdOf(item), "is listed twice");
   }
-  if (!KeepsRing(delta)) {
+  if (!abandoned.empty() || !KeepsRing(delta)) {
     std::vector<Holding> holdings = ring_.holdings();
     std::erase_if(holdings, [&](const Holding& held) { return replaced.contains(held.shard); });
     for (const ShardMapDelta::Item& item : delta.items) {
@@ -211,6 +211,7 @@ absl::Status ShardMap::Apply(const ShardMapDelta& delta) {
       return absl::DataLossError("the delta leaves slots out");
     ring_ = std::move(ring);
   }
+  for (const ShardId shard : abandoned) shards_.erase(shard);
   for (const ShardMapDelta::Item& item : delta.items) shards_[IdOf(item)] = item.shard;
   version_ = delta.version;
   return absl::OkStatus();

@@ -78,8 +78,9 @@ class ShardMap {
   ShardMapDelta Since(uint64_t since) const;
   // Updates a copy, and ignores a delta that is older than the copy. Errors leave the map
   // unchanged: kFailedPrecondition if the copy is older than delta.since (request a delta from the
-  // copy's version), or kDataLoss if the delta is inconsistent with this map.
-  absl::Status Apply(const ShardMapDelta& delta);
+  // copy's version), or kDataLoss if the delta is inconsistent with this map. The `abandoned`
+  // shards leave the map, and the delta must give their slots to others.
+  absl::Status Apply(const ShardMapDelta& delta, std::span<const ShardId> abandoned = {});
 
   // Returns null if the slot has no owner, which happens only until all initial shards have
   // reported. O(log n).

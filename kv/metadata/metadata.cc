@@ -133,6 +133,9 @@ Command Metadata::CommandFor(const MetadataChange& change) const {
     txn.then.emplace_back(Put{RowKey('s', item.shard.claim.descriptor.shard.value()),
                               sharding::EncodeShardMapDelta(one)});
   }
+  for (const ShardId shard : change.abandoned) {
+    txn.then.emplace_back(Delete{RowKey('s', shard.value())});
+  }
   if (change.settings.has_value()) {
     txn.then.emplace_back(Put{RowKey('c'), sharding::EncodeClusterSettings(*change.settings)});
   }
@@ -143,7 +146,7 @@ Command Metadata::CommandFor(const MetadataChange& change) const {
 }
 
 absl::Status Metadata::Apply(const MetadataChange& change) {
-  FLOTILLA_RETURN_IF_ERROR(shards_.Apply(change.shards));
+  FLOTILLA_RETURN_IF_ERROR(shards_.Apply(change.shards, change.abandoned));
   for (const sharding::NodeRecord& record : change.nodes) nodes_[record.node] = record;
   for (const NodeId node : change.forgotten) nodes_.erase(node);
   for (const OperationRecord& record : change.operations) operations_[record.id] = record;

@@ -60,6 +60,8 @@ struct MetadataChange {
   std::vector<OperationRecord> operations;  // new, or as they are now
   std::vector<OperationId> dropped;         // ended long ago
   std::optional<sharding::ClusterSettings> settings{};
+  // Children of splits that their parents have given up. `shards` gives their slots to others.
+  std::vector<ShardId> abandoned{};
 
   bool empty() const {
     return nodes.empty() && forgotten.empty() && shards.items.empty() && named.is_none() &&

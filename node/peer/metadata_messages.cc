@@ -6,6 +6,10 @@
 
 namespace flotilla::node {
 
+uint64_t MapDigest(const sharding::ShardMap& map) {
+  return uint64_t{1} << 32 | Crc32c(sharding::EncodeShardMapDelta(map.Since(0)));
+}
+
 uint64_t NodesDigest(const std::map<NodeId, sharding::NodeRecord>& nodes) {
   uint32_t crc = 0;
   for (const auto& [id, node] : nodes) crc = ExtendCrc32c(crc, sharding::EncodeNodeRecord(node));

@@ -94,6 +94,9 @@ struct MetadataUpdate {
     sharding::ShardMapDelta shards;
     std::vector<sharding::NodeRecord> nodes;
     sharding::ClusterSettings settings{};
+    // MapDigest of the leader's map if `shards` is empty, from kv::kVersionWithKeptReplicas on.
+    // Otherwise 0.
+    uint64_t map_digest = 0;
 
     friend bool operator==(const News&, const News&) = default;
   };
@@ -101,8 +104,10 @@ struct MetadataUpdate {
 
   static constexpr uint8_t kPlain = 18;
   static constexpr uint8_t kWithSettings = 34;
-  static constexpr uint8_t kTags[] = {kPlain, kWithSettings};
+  static constexpr uint8_t kWithMapDigest = 63;
+  static constexpr uint8_t kTags[] = {kPlain, kWithSettings, kWithMapDigest};
   uint8_t tag() const {
+    if (news && news->map_digest != 0) return kWithMapDigest;
     return news && news->settings != sharding::ClusterSettings() ? kWithSettings : kPlain;
   }
   static void Fields(auto& self, auto& codec) {
@@ -115,14 +120,16 @@ struct MetadataUpdate {
     codec.List(self.news->nodes, [&codec](auto& node) {
       codec.Nested(node, sharding::EncodeNodeRecord, sharding::DecodeNodeRecord);
     });
-    if (!codec.Has(kWithSettings)) return;
+    if (codec.Has(kPlain)) return;
     codec.Nested(self.news->settings, sharding::EncodeClusterSettings,
                  sharding::DecodeClusterSettings);
+    if (codec.Has(kWithMapDigest)) codec(self.news->map_digest);
   }
   friend bool operator==(const MetadataUpdate&, const MetadataUpdate&) = default;
 };
 
-// Never returns 0.
+// Neither returns 0.
+uint64_t MapDigest(const sharding::ShardMap& map);
 uint64_t NodesDigest(const std::map<NodeId, sharding::NodeRecord>& nodes);
 
 }  // namespace flotilla::node

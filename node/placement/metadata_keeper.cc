@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "base/limit.h"
 #include "base/status_macros.h"
+#include "kv/cluster_version.h"
 #include "kv/command.h"
 
 namespace flotilla::node {
@@ -20,6 +21,8 @@ FLOTILLA_LIMIT(Duration, kListening, 5s, 500ms);
 // After this many pushed updates, further changes wait for the next tick and go together. Both the
 // rate of changes and the number of listeners grow with the cluster.
 FLOTILLA_LIMIT(size_t, kPushesPerTick, 64, 1);
+FLOTILLA_LIMIT(Duration, kMapCheckInterval, 1s, 100ms);
+constexpr uint64_t kSkippedIdsMax = 100'000;
 
 // Counters are not the metadata shard's business: they would make every report a change.
 sharding::ShardClaim WithoutCounters(sharding::ShardClaim claim) {
@@ -59,12 +62,14 @@ void MetadataKeeper::Tick(std::optional<Term> leads) {
     leading_since_ = clock_.Now();
     heard_.clear();
     fresh_.clear();
+    has_skipped_ids_ = false;
   }
   if (!term_.has_value()) return;
   pushed_since_tick_ = 0;
   if (metadata_.has_value()) {
     if (push_is_due_) Push();
     Pump();
+    CorrectMap();
   } else if (!loading_) {
     Load();
   }
@@ -130,6 +135,8 @@ void MetadataKeeper::OnLoaded(const Loading& loading) {
   metadata_ = *std::move(metadata);
   nodes_digest_ = NodesDigest(metadata_->nodes());
   last_delta_ = {};
+  map_digest_.reset();
+  corrector_ = {};
   logger_.Info("directory_loaded", {{"nodes", metadata_->nodes().size()},
                                     {"shards", metadata_->shards().shards().size()},
                                     {"version", metadata_->shards().version()}});
@@ -194,6 +201,10 @@ void MetadataKeeper::Tell(NodeId node, Heard& heard) {
       last_delta_ = map.Since(heard.told);
     }
     news.shards = last_delta_;
+    if (news.shards.items.empty() && port_.cluster_version() >= kv::kVersionWithKeptReplicas) {
+      if (!map_digest_.has_value()) map_digest_ = MapDigest(map);
+      news.map_digest = *map_digest_;
+    }
     heard.told = map.version();
     news.settings = metadata_->settings();
     if (heard.told_nodes != nodes_digest_) {
@@ -233,8 +244,23 @@ bool MetadataKeeper::BeginRequest() {
     request.done(change.status());
     return false;
   }
-  Commit(*std::move(change), std::move(request.done));
+  if (change->named.is_none() || has_skipped_ids_ || HasHeardFromAllNodes()) {
+    Commit(*std::move(change), std::move(request.done));
+    return true;
+  }
+  // The other nodes may have a history that this one lacks, in which the next ids are taken
+  // (decision 55). The clock serves as a number that the two histories do not share.
+  const auto skipped =
+      static_cast<uint64_t>(clock_.WallNow().time_since_epoch() / std::chrono::milliseconds(1));
+  requests_.insert(requests_.begin(), std::move(request));
+  Commit({.named = ShardId(change->named.value() + skipped % kSkippedIdsMax)},
+         [this](const absl::Status& status) { has_skipped_ids_ = status.ok(); });
   return true;
+}
+
+bool MetadataKeeper::HasHeardFromAllNodes() const {
+  return std::ranges::all_of(metadata_->nodes(),
+                             [this](const auto& node) { return heard_.contains(node.first); });
 }
 
 void MetadataKeeper::BeginReports() {
@@ -284,6 +310,29 @@ absl::StatusOr<kv::MetadataChange> MetadataKeeper::ClaimFirst(
   return change;
 }
 
+void MetadataKeeper::CorrectMap() {
+  const MonoTime now = clock_.Now();
+  const bool has_merged_all = metadata_.has_value() && !committing_.has_value() && fresh_.empty();
+  if (!has_merged_all || now < map_checked_at_ + kMapCheckInterval) return;
+  std::vector<sharding::ShardClaim> claims;
+  for (const auto& [node, heard] : heard_) {
+    if (now - heard.at >= kListening) continue;
+    for (const ShardReport& shard : heard.report.shards) {
+      claims.push_back(WithoutCounters(shard.claim));
+    }
+  }
+  std::optional<kv::MetadataChange> change =
+      corrector_.Check(metadata_->shards(), std::move(claims), now);
+  if (!change.has_value()) {
+    map_checked_at_ = now;
+    return;
+  }
+  logger_.Warning("shard_map_corrected",
+                  {{"shard", change->shards.items.front().shard.claim.descriptor.shard},
+                   {"abandoned_shards", change->abandoned.size()}});
+  Commit(*std::move(change), [](const absl::Status&) {});
+}
+
 void MetadataKeeper::Commit(kv::MetadataChange change, Done done) {
   // Each change is made against the metadata shard as the one before has left it.
   FLOTILLA_CHECK(metadata_.has_value());
@@ -307,6 +356,7 @@ void MetadataKeeper::OnCommitted(const kv::MetadataChange& change, const WriteRe
   if (!change.nodes.empty() || !change.forgotten.empty()) {
     nodes_digest_ = NodesDigest(metadata_->nodes());
   }
+  if (!change.shards.items.empty()) map_digest_.reset();
   // A change of operations contains nothing else, and their records stay with the leader.
   if (change.operations.empty()) Push();
   done(absl::OkStatus());

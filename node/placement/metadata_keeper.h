@@ -24,6 +24,7 @@
 #include "kv/metadata/metadata.h"
 #include "node/api/request.h"
 #include "node/peer/metadata_messages.h"
+#include "node/placement/map_corrector.h"
 
 namespace flotilla::node {
 
@@ -36,6 +37,7 @@ class MetadataKeeper {
     std::function<void(NodeId to, const MetadataUpdate& update)> send;
     // What a new metadata shard stores with its first nodes. May be null.
     std::function<std::optional<sharding::ClusterSettings>()> initial_settings{};
+    std::function<uint32_t()> cluster_version;
   };
   // What a node said last, and when.
   struct Heard {
@@ -86,11 +88,13 @@ class MetadataKeeper {
   void OnLoaded(const Loading& loading);
   void Pump();
   bool BeginRequest();
+  bool HasHeardFromAllNodes() const;
   void BeginReports();
   // Nodes and claims that the metadata shard does not have yet; those that contradict it are left
   // out.
   kv::MetadataChange MergeReports();
   absl::StatusOr<kv::MetadataChange> ClaimFirst(const std::vector<sharding::ShardClaim>& claims);
+  void CorrectMap();
   void Commit(kv::MetadataChange change, Done done);
   void OnCommitted(const kv::MetadataChange& change, const WriteReply& reply);
   // Sends the changes to all nodes that listen, now or with the next tick.
@@ -112,7 +116,8 @@ class MetadataKeeper {
   uint64_t epoch_ = 0;
   bool loading_ = false;
   std::optional<kv::Metadata> metadata_;
-  uint64_t nodes_digest_ = 0;  // of `metadata_`
+  uint64_t nodes_digest_ = 0;           // of `metadata_`
+  std::optional<uint64_t> map_digest_;  // of `metadata_`, once a node has needed it
   // The last delta that was sent. Most nodes need the same one.
   sharding::ShardMapDelta last_delta_;
   size_t pushed_since_tick_ = 0;
@@ -125,6 +130,9 @@ class MetadataKeeper {
   std::set<NodeId> fresh_;
   // Refusals already logged. A contradiction persists, so each is logged once.
   std::set<std::string> refused_;
+  bool has_skipped_ids_ = false;  // in this term
+  MapCorrector corrector_;
+  MonoTime map_checked_at_;
   Lifetime lifetime_;
 };
 

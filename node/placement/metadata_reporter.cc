@@ -18,6 +18,10 @@ FLOTILLA_LIMIT(Duration, kReportInterval, 1s, 200ms);
 FLOTILLA_LIMIT(Duration, kPatience, 500ms, 200ms);
 // The search for the leader sends whole reports, which are large, so the fan-out is limited.
 FLOTILLA_LIMIT(size_t, kAskedAtOnce, 3, 1);
+// The term of a named leader may have been lost, so that the map never reaches it.
+FLOTILLA_LIMIT(Duration, kNamedLeaderLasts, 10s, 2s);
+// A late reply, or that of a deposed leader, differs from the copy of the map only for a moment.
+FLOTILLA_LIMIT(Duration, kDifferenceUntilReload, 3s, 2s);
 
 // Whether a change must be reported at once. Counters and learners' progress change all the time,
 // and can wait.
@@ -74,14 +78,30 @@ void MetadataReporter::OnPeerLost(NodeId node) {
 void MetadataReporter::OnLeaderNamed(ShardId shard, NodeId leader) {
   const sharding::MappedShard* const known = map_.FindShard(shard);
   if (known == nullptr || leader.is_none()) return;
-  named_leaders_[shard] = {.node = leader, .after = known->claim.leader.term};
+  named_leaders_[shard] = {.node = leader, .after = known->claim.leader.term, .at = clock_.Now()};
 }
 
 NodeId MetadataReporter::LeaderOf(const sharding::MappedShard& shard) const {
   const auto named = named_leaders_.find(shard.claim.descriptor.shard);
-  const bool is_later =
-      named != named_leaders_.end() && shard.claim.leader.term <= named->second.after;
-  return is_later ? named->second.node : shard.claim.leader.node;
+  return named != named_leaders_.end() ? named->second.node : shard.claim.leader.node;
+}
+
+// If the metadata shard has given up a part of its history, the versions of the two maps say
+// nothing about each other (decision 55).
+absl::Status MetadataReporter::UpdateMap(const MetadataUpdate::News& news) {
+  if (news.shards.version > map_.version()) {
+    map_digest_.reset();
+    return map_.Apply(news.shards);
+  }
+  if (news.map_digest == 0) return absl::OkStatus();
+  if (!map_digest_.has_value()) map_digest_ = MapDigest(map_);
+  if (map_digest_ == news.map_digest) {
+    map_differs_since_.reset();
+    return absl::OkStatus();
+  }
+  if (!map_differs_since_.has_value()) map_differs_since_ = clock_.Now();
+  if (clock_.Now() - *map_differs_since_ < kDifferenceUntilReload) return absl::OkStatus();
+  return absl::DataLossError("this node's copy of the shard map differs from the leader's");
 }
 
 void MetadataReporter::OnUpdate(const MetadataUpdate& update) {
@@ -94,11 +114,15 @@ void MetadataReporter::OnUpdate(const MetadataUpdate& update) {
   leader_ = update.leader;
   if (!update.news.has_value()) return;
   // If the copy is too old for the delta, the next report requests one for its version.
-  const absl::Status applied = map_.Apply(update.news->shards);
+  const absl::Status applied = UpdateMap(*update.news);
   if (!applied.ok() && !absl::IsFailedPrecondition(applied)) {
     logger_.Error("directory_update_refused",
                   {{"leader", update.leader}, {"error", std::string(StdView(applied.message()))}});
-    map_ = {};  // the whole map comes with the next update
+    // The reply to the next report brings the whole map.
+    map_ = {};
+    map_digest_.reset();
+    map_differs_since_.reset();
+    sent_at_ = MonoTime();
   }
   settings_ = update.news->settings;
   if (!update.news->nodes.empty()) {
@@ -108,7 +132,8 @@ void MetadataReporter::OnUpdate(const MetadataUpdate& update) {
   }
   std::erase_if(named_leaders_, [this](const auto& named) {
     const sharding::MappedShard* const shard = map_.FindShard(named.first);
-    return shard == nullptr || shard->claim.leader.term > named.second.after;
+    return shard == nullptr || shard->claim.leader.term != named.second.after ||
+           clock_.Now() - named.second.at > kNamedLeaderLasts;
   });
 }
 

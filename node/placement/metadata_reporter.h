@@ -3,8 +3,8 @@
 // shard map, by which it routes what it has no replica of.
 //
 // The metadata shard learns of a new leader later than the shard's members do, and may be
-// leaderless itself at that time. So a leader named by a member is used until the map has a later
-// one.
+// leaderless itself at that time. So a leader named by a member is used until the map has
+// another term, or has had the time to learn of it.
 //
 // The copy may lag, so it has only three uses: routing requests, following the cluster's settings,
 // and refusing a machine that presents a known node id with a different disk.
@@ -53,6 +53,7 @@ class MetadataReporter {
 
  private:
   std::vector<NodeId> ChooseTargets(NodeId leader, std::span<const NodeId> others);
+  absl::Status UpdateMap(const MetadataUpdate::News& news);
 
   const NodeId self_;
   Clock& clock_;
@@ -60,6 +61,9 @@ class MetadataReporter {
   const Send send_;
 
   sharding::ShardMap map_;
+  std::optional<uint64_t> map_digest_;  // of `map_`, once it was needed
+  // Set while the metadata leader's digests differ from it.
+  std::optional<MonoTime> map_differs_since_;
   std::map<NodeId, sharding::NodeRecord> nodes_;
   sharding::ClusterSettings settings_;
   uint64_t nodes_digest_ = NodesDigest({});
@@ -69,6 +73,7 @@ class MetadataReporter {
   struct NamedLeader {
     NodeId node;
     Term after;  // the term of the leader that the map had then
+    MonoTime at;
   };
   std::map<ShardId, NamedLeader> named_leaders_;
 

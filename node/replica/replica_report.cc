@@ -83,8 +83,12 @@ std::vector<ShardReport> Replica::Report() const {
   const raft::RaftStatus status = shared_.core.Status();
   ShardReport report;
   report.claim.descriptor = shared_.applied.descriptor;
-  report.claim.configuration =
-      ClaimOf(shared_.applied.configuration, shared_.applied.configuration_index);
+  // A new leader may have yet to apply a split or a change of members. Without a configuration, its
+  // claim never overrules the shard map (node/placement/map_corrector.h).
+  if (shared_.applied.term == status.term) {
+    report.claim.configuration =
+        ClaimOf(shared_.applied.configuration, shared_.applied.configuration_index);
+  }
   report.claim.leader = {.term = status.term, .node = shared_.self.node};
   report.claim.counters.bytes = trimmer_.ShardBytes();
   LoadReading load = requests_.LoadAsLeader();

@@ -21,9 +21,8 @@ MUTANTS = [
         wrong="A node hears what is new in the shard map, and keeps its old copy.",
         changes=(
             Change("node/placement/metadata_reporter.cc",
-                   "const absl::Status applied = map_.Apply(update.news->shards);",
-                   "const absl::Status applied = map_.version() > 0 ? absl::OkStatus() "
-                   ": map_.Apply(update.news->shards);"),
+                   "return map_.Apply(news.shards);",
+                   "return map_.version() > 0 ? absl::OkStatus() : map_.Apply(news.shards);"),
         ),
         expected=("nodes do not catch up", "requests are not answered")),
     Mutant(

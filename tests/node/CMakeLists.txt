@@ -28,6 +28,7 @@ flotilla_test(node
     placement/balancer_test.cc
     placement/settings_test.cc
     placement/cluster_watch_test.cc
+    placement/map_corrector_test.cc
     placement/metadata_reporter_test.cc
     placement/metadata_test.cc
     placement/load_balance_test.cc

@@ -33,7 +33,7 @@ FIXED = {
         secrets.kPasses session_merge.kAnswerBytesMax kMaxListedNodes kOpenCallBytes
         kParsedFieldBytes kTicketBytesMax kTicketParts kAllShards kDatabaseCount
         kSafeEntryBytes kTtlOfAbsentKey kSignBit kStoredScoreBytes kTreeFieldExtraBytes
-        kTermsMax""",
+        kTermsMax kCorrectedShardsMax""",
     "dictated by Redis, Lua or LevelDB": """
         kAlwaysGrantedBytes kBlockStartBytes kBulkBytesBeforeLogin kBulkBytesMax
         kBytesHashedAsInRedis kLevel0BehindFiles kLevel0SlowdownFiles kLevel0StopFiles
@@ -64,7 +64,7 @@ FIXED = {
         kLeastShardsCounted kLongestChain kOthersBad kRefusedRoundsMax kRoundsBeforeBootstrapAlone
         kSlowSyncMin kTargetsForTakingTurns kTriesForView kWaitForMoreClocks
         log_segment_reader.kTries log_time_bound.kPeriod reserved_disk.kLittleBytes
-        kReleaseTries""",
+        kReleaseTries kDisputeUntilCorrection kSkippedIdsMax""",
     "it only makes a thread sleep, and the simulator has none": """
         leveldb_env.kLongestPause leveldb_env.kStep""",
     "a cost, a weight or a ratio": """

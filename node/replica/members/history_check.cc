@@ -137,11 +137,6 @@ bool HistoryCheck::GivesWayTo(const LogHistory& other) const {
          !shared_.copy_history.log.Newest(kTermsInReport).Precedes(other.Newest(kTermsInReport));
 }
 
-bool HistoryCheck::IsStranger(const raft::Member& member) const {
-  return IsContradictedBy(member) &&
-         std::ranges::count(shared_.core.configuration().AllMembers(), member) == 0;
-}
-
 bool HistoryCheck::IsContradictedBy(const raft::Member& member) const {
   const auto found = contradictions_.find({member.node, member.replica});
   return found != contradictions_.end() && shared_.Now() < found->second.until;

@@ -41,9 +41,7 @@ class HistoryCheck {
   bool HasBeenLeaderless() const;
   // Whether this replica should give way to a side that has a leader and this other history.
   bool GivesWayTo(const LogHistory& other) const;
-  // Whether the member contradicts this replica, and belongs only to the other side's
-  // configuration.
-  bool IsStranger(const raft::Member& member) const;
+  bool IsContradictedBy(const raft::Member& member) const;
 
   // A node whose replica contradicts this one now, or none.
   NodeId contradicted_by() const;
@@ -60,7 +58,6 @@ class HistoryCheck {
   };
 
   bool IsEnabled() const { return context_.node.cluster_version >= kv::kVersionWithKeptReplicas; }
-  bool IsContradictedBy(const raft::Member& member) const;
   bool IsAhead(const raft::Member& follower) const;
   HistoryReport ReportTo(const raft::Member& member) const;
   Agreement Judge(const HistoryReport& report) const;

@@ -84,5 +84,28 @@ TEST_F(MetadataReporterTest, AMembersWordCountsUntilTheMapHasALaterLeader) {
   EXPECT_EQ(Leader(), NodeId(5));
 }
 
+TEST_F(MetadataReporterTest, DropsACopyOfTheMapThatKeepsDifferingFromTheLeaders) {
+  const auto hear_digest = [this] {
+    reporter_.OnUpdate({.leader = NodeId(2),
+                        .news = MetadataUpdate::News{.shards = truth_.Since(truth_.version()),
+                                                     .map_digest = MapDigest(truth_)}});
+  };
+  HearNews(NodeId(2), NodeId(2), Term(3));
+  hear_digest();
+  Run(seconds(10));
+  hear_digest();
+  ASSERT_EQ(reporter_.map(), truth_);
+
+  // Another history reaches the same version.
+  truth_ = {};
+  HearNews(NodeId(2), NodeId(3), Term(2));
+  hear_digest();
+  EXPECT_EQ(Leader(), NodeId(2)) << "one reply may be late";
+  Run(seconds(3));
+  hear_digest();
+  HearNews(NodeId(2), NodeId(3), Term(2));
+  EXPECT_EQ(Leader(), NodeId(3));
+}
+
 }  // namespace
 }  // namespace flotilla::node

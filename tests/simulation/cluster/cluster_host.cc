@@ -146,8 +146,8 @@ void ClusterHost::Start(NodeIndex node) {
           record_.Fail("scrub: node " + std::to_string(node) + " says that replicas differ");
         }
         // A scrub may keep a replica whose rows were changed, but not because of its log.
-        const bool is_alarm =
-            event == "replica_contradicted" || (event == "replica_kept" && !events_.damage_rows);
+        const bool is_alarm = event == "replica_contradicted" || event == "shard_map_corrected" ||
+                              (event == "replica_kept" && !events_.damage_rows);
         if (is_alarm && !options_.logs_may_fork) {
           record_.Fail("node " + std::to_string(node) + " logs " + std::string(event) +
                        " although no disk has gone back in time");

@@ -30,7 +30,8 @@ using std::chrono::seconds;
 constexpr std::string_view kRollbackMarks[] = {
     "log.replica_contradicted", "log.replica_kept",        "rollback.key_only_kept",
     "rollback.nothing_missing", "rollback.split_was_lost", "rollback.witness_removed",
-    "rollback.move_was_lost",
+    "rollback.move_was_lost",   "log.shard_map_corrected", "log.directory_update_refused",
+
 };
 
 // It covers the 30 s until a failed replica is reopened, and several snapshots.
@@ -77,22 +78,27 @@ class RollbackWorld {
   void Work(const Nodes& nodes, Duration most, Members members = Members::kStay);
   void Put(NodeIndex at);
   void MoveToSpare(const node::ReplicaStatus& leader);
-  void Change(const node::ReplicaStatus& leader, Members members);
+  void Change(const node::ReplicaStatus& leader, const Leaders& leaders, Members members);
   // Lets the replicas store what is committed. The writes so far must then never be deleted.
   void Rest();
   void Heal();
-  void AcceptRollbackIfNeeded(NodeIndex victim);
+  void AcceptRollbackIfNeeded();
 
   Leaders LeadersAmong(const Nodes& nodes) const;
+  void MarkSidesWithoutCommonMember(const Nodes& nodes, const Leaders& others);
   std::string WhatShardsLack() const;
   std::string WhatReplicaLacks(const node::ReplicaStatus& leader, NodeIndex node) const;
+  std::string WhatMapLacks(const Leaders& leaders, NodeIndex node) const;
   void DropServed(std::set<std::string>& keys) const;
   absl::Status DropKept(NodeIndex node, std::set<std::string>& keys);
   void CheckKeys();
 
   ClusterRun run_;
   Nodes all_;
+  NodeIndex victim_ = 0;
   Nodes witnesses_;
+  // Whether the lost history may go on until only witnesses are members.
+  const bool may_part_ways_ = run_.random.Chance(1, 6);
   bool has_faults_ = false;
   bool have_members_changed_ = false;
   uint64_t writes_ = 0;
@@ -139,10 +145,10 @@ RunResult RollbackWorld::Run() {
   // Each half forms a majority with the victim. The spare node is one more witness.
   order.push_back(all_.back());
   const auto middle = order.begin() + run_.options.nodes / 2;
-  const NodeIndex victim = *middle;
+  victim_ = *middle;
   const Nodes absent(order.begin(), middle);
   witnesses_.assign(middle + 1, order.end());
-  SimMachine& machine = run_.host->machine(victim);
+  SimMachine& machine = run_.host->machine(victim_);
 
   Await([this] { return WhatShardsLack(); });
   Work(all_, seconds(2));
@@ -153,19 +159,21 @@ RunResult RollbackWorld::Run() {
   const SimDirTree image = machine.disk().TakeImage();
   Work(all_, seconds(1));
   if (!leave_first) SendAway(absent);
-  Work(Nodes(middle, order.end()), seconds(6),
-       run_.random.Chance(1, 3) ? Members::kMoveToSpare : Members::kStay);
+  Work(Nodes(middle, order.end()), seconds(may_part_ways_ ? 20 : 6),
+       may_part_ways_ || run_.random.Chance(1, 3) ? Members::kMoveToSpare : Members::kStay);
   Rest();
 
+  const Leaders lost_leaders = LeadersAmong(witnesses_);
   SendAway(witnesses_);
   machine.Kill();
   machine.disk().RestoreImage(image);
-  run_.record.Trace("node " + std::to_string(victim) + " goes back in time");
+  run_.record.Trace("node " + std::to_string(victim_) + " goes back in time");
   BringBack(Nodes(order.begin(), middle + 1));
   Work(Nodes(order.begin(), middle + 1), seconds(run_.random.Chance(1, 2) ? 3 : 12),
        Members::kRemoveWitness);
   Rest();
 
+  MarkSidesWithoutCommonMember(Nodes(order.begin(), middle + 1), lost_leaders);
   BringBack(witnesses_);
   if (run_.random.Chance(1, 2)) {
     has_faults_ = true;
@@ -174,7 +182,7 @@ RunResult RollbackWorld::Run() {
     RunFor(run_.options.safety_time / 2);
   }
   Heal();
-  if (have_members_changed_) AcceptRollbackIfNeeded(victim);
+  if (have_members_changed_) AcceptRollbackIfNeeded();
   Await([this] { return WhatShardsLack(); });
   if (!run_.record.failed()) CheckKeys();
   // The processes end while all that they call still exists.
@@ -234,15 +242,17 @@ void RollbackWorld::Work(const Nodes& nodes, Duration most, Members members) {
   const Duration end = run_.world.now() + Duration(run_.random.Below(most.count()));
   // With few writes the logs of both histories stay short, and may end anywhere.
   const Duration pause = milliseconds(run_.random.Pick<int>({10, 50, 1000}));
-  const bool changes = members == Members::kMoveToSpare || run_.random.Chance(1, 2);
+  const bool changes_often =
+      members == Members::kMoveToSpare || (members == Members::kRemoveWitness && may_part_ways_);
+  const bool changes = changes_often || run_.random.Chance(1, 2);
   while (!run_.record.failed() && run_.world.now() < end) {
     Put(run_.random.Pick(nodes));
-    if (changes && run_.random.Below(members == Members::kMoveToSpare ? 250 : 1000) <
+    if (changes && run_.random.Below(changes_often ? 250 : 1000) <
                        static_cast<uint64_t>(pause / milliseconds(1))) {
       const Leaders leaders = LeadersAmong(nodes);
       const auto chosen = static_cast<int>(run_.random.Below(leaders.size() + 1));
       const auto leader = std::next(leaders.begin(), chosen);
-      if (leader != leaders.end()) Change(leader->second, members);
+      if (leader != leaders.end()) Change(leader->second, leaders, members);
     }
     RunFor(run_.random.Exponential(pause));
   }
@@ -259,12 +269,18 @@ void RollbackWorld::Put(NodeIndex at) {
   });
 }
 
-void RollbackWorld::Change(const node::ReplicaStatus& leader, Members members) {
+void RollbackWorld::Change(const node::ReplicaStatus& leader, const Leaders& leaders,
+                           Members members) {
   node::Node& node = *run_.host->node(MachineOf(leader.raft.self.node));
   const uint64_t what = run_.random.Below(3);
   if (what == 0 && leader.shard != kv::kMetadataShard) {
     const sharding::Slot at{static_cast<uint16_t>(
         run_.random.Between(leader.slot_range.first.value, leader.slot_range.last.value))};
+    // The metadata shard of either history may choose the child's id.
+    if (leaders.contains(kv::kMetadataShard) && run_.random.Chance(1, 2)) {
+      return run_.host->node(MachineOf(leaders.at(kv::kMetadataShard).raft.self.node))
+          ->BeginOperation(sharding::SplitShard{leader.shard, at}, [](const auto&) {});
+    }
     node.SplitShard(
         leader.shard,
         {.child = ShardId(next_child_++), .at = at, .shard_version = leader.shard_version},
@@ -287,10 +303,16 @@ void RollbackWorld::Change(const node::ReplicaStatus& leader, Members members) {
 void RollbackWorld::MoveToSpare(const node::ReplicaStatus& leader) {
   const raft::Configuration& now = leader.raft.configuration;
   const NodeId spare = NodeOf(all_.back());
-  if (HasMemberOn(now.voters, spare)) return;
   have_members_changed_ = true;
   raft::ConfigurationChange change{.add_learners = {spare}};
-  if (!now.learners.empty()) {
+  if (HasMemberOn(now.voters, spare)) {
+    // The victim leaves first, because a majority must remain without its disk.
+    const NodeId node = HasMemberOn(now.voters, NodeOf(victim_))
+                            ? NodeOf(victim_)
+                            : run_.random.Pick(now.voters).node;
+    if (!may_part_ways_ || std::ranges::count(witnesses_, MachineOf(node)) > 0) return;
+    change = {.remove = {node}};
+  } else if (!now.learners.empty()) {
     change = {.add_voters = {spare}, .remove = {run_.random.Pick(now.voters).node}};
   }
   run_.host->node(MachineOf(leader.raft.self.node))
@@ -320,13 +342,13 @@ void RollbackWorld::Heal() {
 
 // A shard whose voters have changed may need the victim's vote, which only an operator can give it
 // back.
-void RollbackWorld::AcceptRollbackIfNeeded(NodeIndex victim) {
+void RollbackWorld::AcceptRollbackIfNeeded() {
   BringBack(all_);
   RunFor(kRollbackLimit / 4);
-  const node::Node* const node = run_.host->node(victim);
+  const node::Node* const node = run_.host->node(victim_);
   if (node == nullptr || !node->Status().went_back_in_time) return;
   run_.record.Mark("rollback.accepted_by_operator");
-  SimMachine& machine = run_.host->machine(victim);
+  SimMachine& machine = run_.host->machine(victim_);
   machine.Kill();
   const absl::Status written =
       ReplaceFileDurably(machine.disk(), JoinPath("/data", node::kAcceptRollbackFile), "");
@@ -346,6 +368,17 @@ RollbackWorld::Leaders RollbackWorld::LeadersAmong(const Nodes& nodes) const {
     }
   }
   return leaders;
+}
+
+void RollbackWorld::MarkSidesWithoutCommonMember(const Nodes& nodes, const Leaders& others) {
+  for (const auto& [shard, leader] : LeadersAmong(nodes)) {
+    if (!others.contains(shard)) continue;
+    const std::vector<raft::Member> theirs = others.at(shard).raft.configuration.AllMembers();
+    const auto is_common = [&](const raft::Member& own) { return HasMemberOn(theirs, own.node); };
+    if (std::ranges::none_of(leader.raft.configuration.AllMembers(), is_common)) {
+      run_.record.Mark("rollback.no_common_member");
+    }
+  }
 }
 
 std::string RollbackWorld::WhatShardsLack() const {
@@ -376,8 +409,29 @@ std::string RollbackWorld::WhatShardsLack() const {
       return "shard " + ToString(replica.shard) + " stays on node " + std::to_string(node) +
              " without a leader";
     }
+    if (std::string lack = WhatMapLacks(leaders, node); !lack.empty()) return lack;
   }
   return "";
+}
+
+// Clients route by this map, and so does the node itself where it has no replica.
+std::string RollbackWorld::WhatMapLacks(const Leaders& leaders, NodeIndex node) const {
+  const std::string name = "the shard map of node " + std::to_string(node);
+  const auto map = run_.host->node(node)->ShardMap();
+  for (const auto& [descriptor, route] : map) {
+    const std::string shard = "shard " + ToString(descriptor.shard);
+    const auto found = leaders.find(descriptor.shard);
+    if (found == leaders.end()) return name + " keeps " + shard;
+    const node::ReplicaStatus& leader = found->second;
+    std::vector<NodeId> voters;
+    for (const raft::Member& voter : leader.raft.configuration.voters) voters.push_back(voter.node);
+    if (descriptor.version != leader.shard_version || descriptor.slot_range != leader.slot_range ||
+        route.leader != leader.raft.self.node ||
+        !std::ranges::is_permutation(route.voters, voters)) {
+      return name + " is wrong about " + shard;
+    }
+  }
+  return map.size() + 1 == leaders.size() ? "" : name + " lacks a shard";
 }
 
 std::string RollbackWorld::WhatReplicaLacks(const node::ReplicaStatus& leader,
@@ -385,8 +439,9 @@ std::string RollbackWorld::WhatReplicaLacks(const node::ReplicaStatus& leader,
   const std::string name = "shard " + ToString(leader.shard) + " on node " + std::to_string(node);
   const std::optional<node::ReplicaStatus> replica = run_.host->ReplicaOf(node, leader.shard);
   if (!HasMemberOn(leader.raft.configuration.AllMembers(), NodeOf(node))) {
-    return replica.has_value() && replica->shard_version != 0 ? name + " stays after its removal"
-                                                              : "";
+    // A replica counts as failed while it is moved to kept/.
+    const bool stays = replica.has_value() && (replica->shard_version != 0 || replica->failed);
+    return stays ? name + " stays after its removal" : "";
   }
   if (!replica.has_value() || replica->failed || replica->raft.leader != leader.raft.self) {
     return name + " does not follow its leader";
