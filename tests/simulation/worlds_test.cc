@@ -1,6 +1,7 @@
 // Every world under its faults, for many seeds. A failure prints the command that replays it.
 #include "tests/simulation/worlds.h"
 
+#include <algorithm>
 #include <cstdio>
 #include <fstream>
 #include <string>
@@ -23,12 +24,11 @@ std::vector<NamedWorld> WorldsWithRegressions() {
   return worlds;
 }
 
-// Otherwise no check would require these situations. tests/suite/catalogue.py has CI's seeds.
-TEST(Worlds, ThoseWithRequiredMarksGetEnoughOfAThousandSeeds) {
-  for (const NamedWorld& world : AllWorlds()) {
-    if (world.required_marks.empty()) continue;
-    EXPECT_GE(1000 * world.tested_percent / 100, kSeedsForAllMarks) << world.name;
-  }
+// The world's share of the seeds. From CI's number on (tests/suite/catalogue.py), each world gets
+// enough to require its marks.
+uint64_t SeedsOf(const NamedWorld& world, uint64_t seeds) {
+  const uint64_t share = (seeds * world.tested_percent + 99) / 100;
+  return seeds >= 500 && !world.required_marks.empty() ? std::max(share, kSeedsForAllMarks) : share;
 }
 
 class WorldSweep : public ::testing::TestWithParam<NamedWorld> {};
@@ -36,7 +36,7 @@ class WorldSweep : public ::testing::TestWithParam<NamedWorld> {};
 TEST_P(WorldSweep, EverySeedKeepsItsPromisesAndReplays) {
   const NamedWorld& world = GetParam();
   SweepOptions options = SweepSettings();
-  options.seeds = (options.seeds * world.tested_percent + 99) / 100;
+  options.seeds = SeedsOf(world, options.seeds);
   ASSERT_GT(options.seeds, 0u);
   options.replay_command = "make sim WORLD=" + world.name;
   const SweepSummary summary = Sweep(world.run, options, stdout);

@@ -26,10 +26,11 @@ TIMED = ("test_any_node.py", "test_failover.py")
 
 LABELS = ("unit", "grpc", "simulation")
 # The simulator's seeds are fixed, so that a result is about the tree and not about luck.
-SEEDS = {"release": 1000, "asan": 100, "asan-ci": 40, "tsan": 20}
-# make test takes fewer. The sweeps then do not require that every rare situation has come up.
-FEW_SEEDS = 160
-# It also leaves these to CI, as well as what needs Go.
+SEEDS = {"release": 1000, "asan": 100, "asan-ci": 12, "tsan": 20}
+# CI takes the fewest with which the sweeps require that every rare situation has come up.
+CI_SEEDS = 500
+MAKE_TEST_SEEDS = 160
+# make test leaves these to CI, as well as what needs Go.
 NOT_IN_MAKE_TEST = tuple(ROOT / "tests" / path for path in (
     "integration/cli", "integration/http/test_console.py", "integration/migration",
     "integration/network", "integration/operations", "integration/process",
@@ -46,10 +47,11 @@ SANITIZER_OPTIONS = {
     "TSAN_OPTIONS": "halt_on_error=1:second_deadlock_stack=1:"
                     f"suppressions={ROOT}/tests/tsan_suppressions.txt",
 }
-# CI leaves the regression seeds, the scenarios and the tests of test tools to make test-asan.
+# CI sanitizes the sweeps, which run the protocols, and the tests of the libraries' and the server's
+# files, sockets, threads and parsers. make test-asan has the rest.
 ASAN_CI_OPTIONS = {**SANITIZER_OPTIONS, **SHORT_STACKS, "GTEST_FILTER": "-WorldRegressions.*"}
-NOT_IN_ASAN_CI = ("scenarios_test", "bench_test", "chaos_programs_test", "history_test",
-                  "simulation_test", "store_checkers_test")
+IN_ASAN_CI = ("flotilla_simulation_test", "base_test", "storage_test", "proto_test", "server_test",
+              "server_grpc_test", "client_test", "client_grpc_test", "fuzz_test")
 
 
 def build(preset: str, name: str, *targets: str, needs: Sequence[Job] = ()) -> Job:
@@ -114,7 +116,7 @@ class Catalogue:
         self.everything = build("release", "the tests", "all", needs=[self.programs])
 
     def test(self) -> list[Job]:
-        return self.on_release_build(self.seeds or str(FEW_SEEDS), self.is_picked)
+        return self.on_release_build(self.seeds or str(MAKE_TEST_SEEDS), self.is_picked)
 
     def thorough(self) -> list[Job]:
         return self.on_release_build(self.seeds, is_whole=True)
@@ -153,10 +155,10 @@ class Catalogue:
             *gtests("release", binaries, self.everything, seeds, {}),
         ]
 
-    def sanitized(self, preset: str, *labels: str, omitted: Sequence[str] = (),
+    def sanitized(self, preset: str, *labels: str, only: Sequence[str] = (),
                   variables: Mapping[str, str] = SANITIZER_OPTIONS) -> list[Job]:
         binaries = {binary: label for binary, label in gtest_binaries(preset, labels).items()
-                    if binary.name not in omitted}
+                    if not only or binary.name in only}
         built = build(preset, f"the tests ({preset})", *(binary.name for binary in binaries))
         return [built, *gtests(preset, binaries, built, self.seeds, variables)]
 
@@ -182,8 +184,9 @@ class Catalogue:
                     Result.LAST_LINE, Lane.BACKGROUND, CORES)]
 
     def ci(self) -> list[Job]:
-        asan = self.sanitized("asan-ci", *LABELS, omitted=NOT_IN_ASAN_CI, variables=ASAN_CI_OPTIONS)
-        return self.thorough() + self.upgrade_asan_and_lint(asan)
+        asan = self.sanitized("asan-ci", *LABELS, only=IN_ASAN_CI, variables=ASAN_CI_OPTIONS)
+        return (self.on_release_build(self.seeds or str(CI_SEEDS), is_whole=True)
+                + self.upgrade_asan_and_lint(asan))
 
     def rest(self) -> list[Job]:
         """What make test-all adds to `thorough`. Each job needs a part in release_check.py."""

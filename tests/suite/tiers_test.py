@@ -19,6 +19,6 @@ def test_ci_runs_every_test_file_and_all_seeds(tmp_path: pathlib.Path,
     assert {file for file in files if given.isdisjoint([file, *file.parents])} == {
         catalogue.FETCH_CONTENT}
     assert {job.environment["FLOTILLA_SIM_SEEDS"] for job in jobs
-            if job.part == "simulation"} == {"1000"}
+            if job.part == "simulation"} == {"500"}
     assert {job.name for job in Catalogue(tmp_path, None).test()} < {job.name for job in jobs}
     assert all(path.exists() for path in catalogue.NOT_IN_MAKE_TEST)
