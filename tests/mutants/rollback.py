@@ -45,7 +45,4 @@ MUTANTS = [
     of_rollback("metadata_sides_never_meet", "The metadata leader looks for no other side.",
                 Change("node/replica_table_members.cc",
                        "replica->IsLeader() && !peers.empty()", "false"), ("liveness",)),
-    of_rollback("histories_share_shard_ids", "Both histories give a new shard the same id.",
-                Change("node/placement/metadata_keeper.cc", "|| has_skipped_ids_ ||", "|| true ||"),
-                UNNOTICED),
 ]

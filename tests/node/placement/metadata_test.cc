@@ -166,6 +166,28 @@ TEST(NodeMetadata, TheNextLeaderKnowsAtOnceWhatIsUnderWay) {
 }
 
 // Node 3 is an initial node, and in every join list. Node 5 starts only after it has gone.
+// The node that is down may have a history in which the next id is taken.
+TEST(NodeMetadata, ALeaderThatHasNotHeardFromEveryNodeSkipsShardIds) {
+  for (const bool is_one_down : {false, true}) {
+    NodeRig rig(11, 3);
+    rig.StartAll();
+    ASSERT_TRUE(rig.RunUntil([&] {
+      return MapOf(rig, 1).size() == 1 && rig.node(1)->Status().metadata.nodes.size() == 3;
+    }));
+    if (is_one_down) rig.Kill(rig.LeaderOf(kv::kMetadataShard));
+    std::map<ShardId, uint64_t> map;
+    ASSERT_TRUE(rig.RunUntil([&] {
+      const uint64_t leader = rig.LeaderOf(kv::kMetadataShard);
+      if (leader == 0) return false;
+      rig.node(leader)->BeginOperation(sharding::SplitShard{ShardId(1), tests::kMiddle},
+                                       [](const auto&) {});
+      map = MapOf(rig, leader);
+      return map.size() == 2;
+    }));
+    EXPECT_EQ(map.contains(kv::kFirstNamedShard), !is_one_down);
+  }
+}
+
 TEST(NodeMetadata, NobodyCallsARemovedNodeUntilItComesBack) {
   NodeRig rig(8, 5, 3, [](NodeOptions& options) {
     options.balance = true;

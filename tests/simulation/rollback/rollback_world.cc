@@ -98,7 +98,7 @@ class RollbackWorld {
   NodeIndex victim_ = 0;
   Nodes witnesses_;
   // Whether the lost history may go on until only witnesses are members.
-  const bool may_part_ways_ = run_.random.Chance(1, 6);
+  const bool drops_common_members_ = run_.random.Chance(1, 6);
   bool has_faults_ = false;
   bool have_members_changed_ = false;
   uint64_t writes_ = 0;
@@ -159,8 +159,8 @@ RunResult RollbackWorld::Run() {
   const SimDirTree image = machine.disk().TakeImage();
   Work(all_, seconds(1));
   if (!leave_first) SendAway(absent);
-  Work(Nodes(middle, order.end()), seconds(may_part_ways_ ? 20 : 6),
-       may_part_ways_ || run_.random.Chance(1, 3) ? Members::kMoveToSpare : Members::kStay);
+  Work(Nodes(middle, order.end()), seconds(drops_common_members_ ? 20 : 6),
+       drops_common_members_ || run_.random.Chance(1, 3) ? Members::kMoveToSpare : Members::kStay);
   Rest();
 
   const Leaders lost_leaders = LeadersAmong(witnesses_);
@@ -242,8 +242,8 @@ void RollbackWorld::Work(const Nodes& nodes, Duration most, Members members) {
   const Duration end = run_.world.now() + Duration(run_.random.Below(most.count()));
   // With few writes the logs of both histories stay short, and may end anywhere.
   const Duration pause = milliseconds(run_.random.Pick<int>({10, 50, 1000}));
-  const bool changes_often =
-      members == Members::kMoveToSpare || (members == Members::kRemoveWitness && may_part_ways_);
+  const bool changes_often = members == Members::kMoveToSpare ||
+                             (members == Members::kRemoveWitness && drops_common_members_);
   const bool changes = changes_often || run_.random.Chance(1, 2);
   while (!run_.record.failed() && run_.world.now() < end) {
     Put(run_.random.Pick(nodes));
@@ -310,7 +310,7 @@ void RollbackWorld::MoveToSpare(const node::ReplicaStatus& leader) {
     const NodeId node = HasMemberOn(now.voters, NodeOf(victim_))
                             ? NodeOf(victim_)
                             : run_.random.Pick(now.voters).node;
-    if (!may_part_ways_ || std::ranges::count(witnesses_, MachineOf(node)) > 0) return;
+    if (!drops_common_members_ || std::ranges::count(witnesses_, MachineOf(node)) > 0) return;
     change = {.remove = {node}};
   } else if (!now.learners.empty()) {
     change = {.add_voters = {spare}, .remove = {run_.random.Pick(now.voters).node}};
