@@ -119,6 +119,7 @@ class ReplicaTable {
   // Whether the group has all that this node's replica has committed. If not, it begins to keep it.
   bool MayDelete(const MembershipAnswer& answer);
   void KeepChildrenThatGroupLacks(const MembershipAnswer& answer);
+  void KeepChildrenThatOwnParentsLack();
   bool IsOfAnotherParent(const MembershipAnswer& answer) const;
   void Keep(ShardId shard, storage::KeepCause cause, bool is_removed,
             std::vector<ShardId> after = {});

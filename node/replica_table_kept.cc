@@ -88,6 +88,24 @@ void ReplicaTable::KeepChildrenThatGroupLacks(const MembershipAnswer& answer) {
   }
 }
 
+// The leader of such a child can add this node again between the moment when the parent is kept and
+// the arrival of the other side's state.
+void ReplicaTable::KeepChildrenThatOwnParentsLack() {
+  if (kept_.empty()) return;
+  std::vector<ShardId> children;
+  for (const auto& [shard, replica] : running_) {
+    const auto is_lost = [this, own = replica->Committed()](const kv::ShardOrigin& origin) {
+      const Replica* const parent = Find(origin.parent);
+      return parent != nullptr && parent->HasLeader() &&
+             parent->Committed().Compare({own.history, origin.split}) == Agreement::kDifferent;
+    };
+    if (std::ranges::any_of(replica->origins(), is_lost)) children.push_back(shard);
+  }
+  for (const ShardId child : children) {
+    Keep(child, storage::KeepCause::kContradicted, /*is_removed=*/true);
+  }
+}
+
 // Such a child would own slots that its parent, as this node knows it, has never given up.
 bool ReplicaTable::IsOfAnotherParent(const MembershipAnswer& answer) const {
   const auto differs = [&](const kv::ShardOrigin& origin) {

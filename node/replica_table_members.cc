@@ -141,6 +141,7 @@ bool ReplicaTable::MayHaveAnotherSide(const Replica& replica) const {
 // Asks the leader to replace unfit replicas, and whether leaderless ones were removed while they
 // were away. The questions go to all peers, since the leader is unknown.
 void ReplicaTable::AskAboutReplicas() {
+  KeepChildrenThatOwnParentsLack();
   std::vector<NodeId> peers;
   for (const auto& [peer, since] : peers_.connected()) peers.push_back(peer);
   // After an outage all replicas are leaderless, so in a large cluster the peers take turns.
