@@ -24,11 +24,12 @@ std::vector<NamedWorld> WorldsWithRegressions() {
   return worlds;
 }
 
-// The world's share of the seeds. From CI's number on (tests/suite/catalogue.py), each world gets
-// enough to require its marks.
+// The world's share of the seeds. From CI's number on (tests/suite/catalogue.py), a world with
+// required marks gets its share of a thousand, or the 400 that the store world needs for them.
 uint64_t SeedsOf(const NamedWorld& world, uint64_t seeds) {
   const uint64_t share = (seeds * world.tested_percent + 99) / 100;
-  return seeds >= 500 && !world.required_marks.empty() ? std::max(share, kSeedsForAllMarks) : share;
+  if (seeds < 500 || world.required_marks.empty()) return share;
+  return std::max(share, std::clamp<uint64_t>(10 * world.tested_percent, kSeedsForAllMarks, 400));
 }
 
 class WorldSweep : public ::testing::TestWithParam<NamedWorld> {};
