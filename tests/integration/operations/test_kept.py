@@ -27,6 +27,22 @@ def problems(shell: Shell) -> list[dict[str, str]]:
     return json.loads(shell.run("flotilla cluster health --json || true").stdout)["problems"]
 
 
+def take_snapshot(node: Node, folder: pathlib.Path) -> None:
+    node.terminate()
+    shutil.copytree(node.data, folder / "snapshot")
+
+
+def return_to_snapshot(node: Node, folder: pathlib.Path) -> None:
+    node.kill()
+    shutil.rmtree(node.data)
+    (folder / "snapshot").rename(node.data)
+
+
+def wait_for_commit(cluster: GrpcCluster, node: Node) -> None:
+    commit = cluster.leader().status().replicas[0].commit_index
+    wait_until(lambda: node.status().replicas[0].commit_index >= commit, "it is committed")
+
+
 def write_the_lost_keys(node: Node) -> None:
     with redis.Redis(*node.redis.rsplit(":", 1)) as store:
         store.set("changed", "new")
@@ -49,21 +65,17 @@ def test_the_only_copy_of_lost_writes_is_kept_and_can_be_put_back(
     shell = Shell(program, restored, tmp_path)
     shell.run("for key in changed deleted same; do flotilla put $key old || exit; done")
     absent.terminate()
-    restored.terminate()
-    shutil.copytree(restored.data, tmp_path / "snapshot")
+    take_snapshot(restored, tmp_path)
     wait_until_ready([restored.start(), witness])
     shell.run("flotilla get same")
     write_the_lost_keys(witness)
-    commit = cluster.leader().status().replicas[0].commit_index
-    wait_until(lambda: witness.status().replicas[0].commit_index >= commit, "it is committed")
+    wait_for_commit(cluster, witness)
 
     if witness_leaves == "frozen":
         witness.process.send_signal(signal.SIGSTOP)
     else:
         witness.terminate()
-    restored.kill()
-    shutil.rmtree(restored.data)
-    (tmp_path / "snapshot").rename(restored.data)
+    return_to_snapshot(restored, tmp_path)
     wait_until_ready([restored.start(), absent.start()])
     shell.run("flotilla put later 1")
     if witness_leaves == "frozen":
@@ -120,20 +132,16 @@ def test_a_watch_that_has_seen_lost_writes_lists_its_keys_again(
     try:
         wait_until(lambda: watched() == {"k/old"}, "the watch has listed its keys")
         absent.terminate()
-        restored.terminate()
-        shutil.copytree(restored.data, tmp_path / "snapshot")
+        take_snapshot(restored, tmp_path)
         wait_until_ready([restored.start(), witness])
         shell.run("flotilla put k/lost 1")
         wait_until(lambda: "k/lost" in watched(), "the watch has seen the write")
-        commit = cluster.leader().status().replicas[0].commit_index
-        wait_until(lambda: witness.status().replicas[0].commit_index >= commit, "it is committed")
+        wait_for_commit(cluster, witness)
 
         # It resumes once the new history has passed its cursor.
         watch.send_signal(signal.SIGSTOP)
         witness.terminate()
-        restored.kill()
-        shutil.rmtree(restored.data)
-        (tmp_path / "snapshot").rename(restored.data)
+        return_to_snapshot(restored, tmp_path)
         wait_until_ready([restored.start(), absent.start()])
         shell.run("for i in $(seq 10); do flotilla put k/$i 1 || exit; done")
         watch.send_signal(signal.SIGCONT)
