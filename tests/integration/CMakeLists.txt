@@ -23,7 +23,7 @@ add_executable(client_integration_test
   ../client/contract/coordination_contract_await.cc
   ../client/contract/coordination_contract_leases.cc
   ../client/contract/coordination_contract_watches.cc)
-target_link_libraries(client_integration_test PRIVATE flotilla::client GTest::gmock_main)
+target_link_libraries(client_integration_test PRIVATE flotilla::client GTest::gmock_main gRPC::grpc)
 flotilla_compile_as_test(client_integration_test)
 
 add_executable(hiredis_counter redis/hiredis_counter.cc)

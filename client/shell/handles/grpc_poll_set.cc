@@ -5,6 +5,7 @@
 #include <sys/eventfd.h>
 #include <unistd.h>
 
+#include <cerrno>
 #include <cstdint>
 #include <filesystem>
 #include <fstream>
@@ -45,17 +46,19 @@ bool MoveDescriptor(int from, int to) {
 
 bool GrpcPollSet::Find() {
   // The program may have closed the descriptors since the last fork, and reused their numbers.
-  if (epoll_ >= 0 && Inspect(std::exchange(epoll_, -1))) return true;
+  if (epoll_ >= 0 && Inspect(std::exchange(epoll_, -1)) && epoll_ >= 0) return true;
   std::error_code error;
-  for (std::filesystem::directory_iterator file(kDescriptorInfo, error), end; !error && file != end;
-       file.increment(error)) {
-    if (Inspect(std::stoi(file->path().filename()))) return true;
+  for (std::filesystem::directory_iterator file(kDescriptorInfo, error), end;
+       !error && file != end && epoll_ < 0; file.increment(error)) {
+    if (!Inspect(std::stoi(file->path().filename()))) return false;
   }
   return !error;
 }
 
 bool GrpcPollSet::Inspect(int descriptor) {
   std::ifstream lines(kDescriptorInfo + std::to_string(descriptor));
+  // Another thread may have closed the descriptor.
+  if (!lines.is_open()) return errno == ENOENT;
   // An epoll set has a line "tfd: 4 events: 80000019 data: 7f52c3a1e0c8 ..." for each member.
   for (std::string line; std::getline(lines, line);) {
     if (!line.starts_with("tfd:")) continue;
@@ -67,10 +70,10 @@ bool GrpcPollSet::Inspect(int descriptor) {
     registration_ = {.events = events, .data = {.u64 = data}};
     if (words && IsGrpcWakeup(wakeup_, registration_)) {
       epoll_ = descriptor;
-      return true;
+      break;
     }
   }
-  return false;
+  return true;
 }
 
 bool GrpcPollSet::Replace() const {

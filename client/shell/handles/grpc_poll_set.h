@@ -17,7 +17,7 @@ class GrpcPollSet {
   bool Replace() const;
 
  private:
-  // Remembers the descriptor if it is that set.
+  // Remembers the descriptor if it is that set. Returns false if it cannot tell.
   bool Inspect(int descriptor);
 
   int epoll_ = -1;

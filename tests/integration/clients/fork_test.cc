@@ -1,5 +1,6 @@
 // The client in a process that forks. Run by test_client.py, which sets FLOTILLA_ENDPOINTS.
 #include <netinet/in.h>
+#include <sys/resource.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -23,6 +24,7 @@
 #include "flotilla/admin.h"
 #include "flotilla/client.h"
 #include "flotilla/upgrade.h"
+#include <grpc/grpc.h>
 #include <gtest/gtest.h>
 
 namespace flotilla::client {
@@ -231,6 +233,27 @@ TEST(ClientAfterFork, TheChildsSocketsJoinNoEpollSetOfTheParent) {
     EXPECT_EQ(polled_by_parent(), before);
   };
   EXPECT_EQ(InChild(work), 0);
+}
+
+TEST(ClientAfterFork, TheChildFailsIfNoDescriptorIsLeftToLookForTheEpollSet) {
+  // A new process image has not found the set yet, and its limit concerns no other test.
+  GTEST_FLAG_SET(death_test_style, "threadsafe");
+  const auto fork_with_one_descriptor_left = [] {
+    ASSERT_TRUE(NewClient()->Put("fork/k", "v").ok());
+    while (grpc_is_initialized() != 0) std::this_thread::yield();
+    rlimit usual{};
+    ASSERT_EQ(getrlimit(RLIMIT_NOFILE, &usual), 0);
+    const int lowest_free = dup(STDERR_FILENO);
+    close(lowest_free);
+    const rlimit tight{static_cast<rlim_t>(lowest_free) + 1, usual.rlim_max};
+    ASSERT_EQ(setrlimit(RLIMIT_NOFILE, &tight), 0);
+    const int status = InChild([&] {
+      ASSERT_EQ(setrlimit(RLIMIT_NOFILE, &usual), 0);
+      EXPECT_TRUE(IsForked(NewClient()->Put("fork/k", "v").status()));
+    });
+    _exit(status == 0 ? 0 : 1);
+  };
+  EXPECT_EXIT(fork_with_one_descriptor_left(), testing::ExitedWithCode(0), "");
 }
 
 TEST(ClientAfterFork, TheChildConnectsIfTheLastClientHasMetANodeThatIsDown) {
