@@ -15,8 +15,9 @@ using sharding::Holding;
 using sharding::ShardClaim;
 using ClaimsByShard = std::map<ShardId, ShardClaim>;
 
-// A deposed leader's last report expires sooner, even if its successor never reports.
+// This is longer than a report counts, so the last report of a deposed leader corrects nothing.
 constexpr Duration kDisputeUntilCorrection = std::chrono::seconds(8);
+constexpr Duration kBetweenWarnings = std::chrono::seconds(30);
 // A transaction takes 256 operations at most (kv::Limits).
 constexpr size_t kCorrectedShardsMax = 250;
 
@@ -75,9 +76,9 @@ std::set<ShardId> ShardsSharingSlots(ShardId shard, const sharding::ShardMap& ma
   return found;
 }
 
-std::optional<kv::MetadataChange> CorrectionOf(ShardId disputed, const sharding::ShardMap& map,
+std::optional<kv::MetadataChange> CorrectionOf(const std::set<ShardId>& shards,
+                                               const sharding::ShardMap& map,
                                                const ClaimsByShard& claims) {
-  const std::set<ShardId> shards = ShardsSharingSlots(disputed, map, claims);
   if (shards.size() > kCorrectedShardsMax) return std::nullopt;
   kv::MetadataChange change;
   change.shards = {.since = map.version(), .version = map.version() + 1, .items = {}};
@@ -101,17 +102,23 @@ std::optional<kv::MetadataChange> CorrectionOf(ShardId disputed, const sharding:
 }  // namespace
 
 std::optional<kv::MetadataChange> MapCorrector::Check(const sharding::ShardMap& map,
-                                                      std::vector<ShardClaim> claims,
-                                                      MonoTime now) {
+                                                      std::vector<ShardClaim> claims, MonoTime now,
+                                                      Logger& logger) {
   const ClaimsByShard unrivalled = UnrivalledClaims(std::move(claims));
   std::map<ShardId, MonoTime> before = std::exchange(disputed_since_, {});
   for (const auto& [shard, claim] : unrivalled) {
     if (HasAccepted(map, claim)) continue;
     disputed_since_[shard] = before.try_emplace(shard, now).first->second;
   }
+  std::set<ShardId> tried;
   for (const auto& [shard, since] : disputed_since_) {
-    if (now - since < kDisputeUntilCorrection) continue;
-    if (auto correction = CorrectionOf(shard, map, unrivalled)) return correction;
+    if (now - since < kDisputeUntilCorrection || tried.contains(shard)) continue;
+    const std::set<ShardId> shards = ShardsSharingSlots(shard, map, unrivalled);
+    if (auto correction = CorrectionOf(shards, map, unrivalled)) return correction;
+    tried.insert(shards.begin(), shards.end());
+    if (now - since < kBetweenWarnings || now < warned_at_ + kBetweenWarnings) continue;
+    warned_at_ = now;
+    logger.Warning("shard_map_not_corrected", {{"shard", shard}, {"shards", shards.size()}});
   }
   return std::nullopt;
 }

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "base/clock.h"
+#include "base/logger.h"
 #include "kv/metadata/metadata.h"
 #include "sharding/shard_map.h"
 
@@ -20,10 +21,12 @@ class MapCorrector {
   // `claims` are those of the latest reports of all live nodes, after they have been merged into
   // `map`. Returns one correction if any is due. Slots that two leaders claim are left alone.
   std::optional<kv::MetadataChange> Check(const sharding::ShardMap& map,
-                                          std::vector<sharding::ShardClaim> claims, MonoTime now);
+                                          std::vector<sharding::ShardClaim> claims, MonoTime now,
+                                          Logger& logger);
 
  private:
   std::map<ShardId, MonoTime> disputed_since_;
+  MonoTime warned_at_{};
 };
 
 }  // namespace flotilla::node

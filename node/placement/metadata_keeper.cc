@@ -322,7 +322,7 @@ void MetadataKeeper::CorrectMap() {
     }
   }
   std::optional<kv::MetadataChange> change =
-      corrector_.Check(metadata_->shards(), std::move(claims), now);
+      corrector_.Check(metadata_->shards(), std::move(claims), now, logger_);
   if (!change.has_value()) {
     map_checked_at_ = now;
     return;

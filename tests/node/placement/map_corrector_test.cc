@@ -3,6 +3,7 @@
 #include <optional>
 #include <vector>
 
+#include "tests/support/event_counter.h"
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -31,7 +32,7 @@ class MapCorrectorTest : public testing::Test {
   // Returns whether the claims cause a correction within that many seconds.
   bool Report(const Claims& claims, int seconds = 60) {
     for (; seconds > 0; --seconds, now_ += std::chrono::seconds(1)) {
-      if (const auto change = corrector_.Check(metadata_.shards(), claims, now_)) {
+      if (const auto change = corrector_.Check(metadata_.shards(), claims, now_, log_)) {
         EXPECT_TRUE(metadata_.Apply(*change).ok());
         EXPECT_TRUE(metadata_.shards().Validate().ok());
         return true;
@@ -45,6 +46,7 @@ class MapCorrectorTest : public testing::Test {
 
   kv::Metadata metadata_;
   MapCorrector corrector_;
+  tests::EventCounter log_;
   MonoTime now_;
 };
 
@@ -63,6 +65,13 @@ TEST_F(MapCorrectorTest, AnotherSplitReplacesTheLostOneOnceBothHalvesReport) {
   EXPECT_EQ(OwnerOf(149), 1);
   EXPECT_EQ(OwnerOf(150), 9);
   EXPECT_EQ(metadata_.shards().shards().size(), 3);
+}
+
+TEST_F(MapCorrectorTest, ACorrectionThatStaysImpossibleIsLogged) {
+  EXPECT_FALSE(Report({Claim(1, 0, 149, 2)}, 20));
+  EXPECT_EQ(log_.Count("shard_map_not_corrected"), 0);
+  EXPECT_FALSE(Report({Claim(1, 0, 149, 2)}, 20));
+  EXPECT_EQ(log_.Count("shard_map_not_corrected"), 1);
 }
 
 TEST_F(MapCorrectorTest, ALostTermIsReplaced) {
