@@ -24,8 +24,8 @@ class RouteTable {
   // where the map names none. A node reports the shards that it has replicas of, so slots missing
   // from the map keep their known owner or stay unknown. Returns false and changes nothing if the
   // map comes from a different cluster than the first map: a node has lost its disk or its address.
-  // If several maps in a row are older than the table, the shard has given up a split, and they
-  // win. `on_split` runs for each new shard whose first slot belonged to another shard.
+  // If several maps in a row are older than the table, the cluster has lost a split, and the table
+  // follows them. `on_split` runs for each new shard whose first slot belonged to another shard.
   using OnSplit = absl::FunctionRef<void(ShardId child, ShardId parent)>;
   bool Update(
       const ShardMap& map, OnSplit on_split = [](ShardId, ShardId) {});

@@ -24,8 +24,8 @@ std::vector<NamedWorld> WorldsWithRegressions() {
   return worlds;
 }
 
-// The world's share of the seeds. From CI's number on (tests/suite/catalogue.py), a world with
-// required marks gets its share of a thousand, or the 400 that the store world needs for them.
+// Each world runs its share of the seeds. In a sweep as large as CI's (tests/suite/catalogue.py),
+// a world with required marks runs enough seeds to reach them all; the store world needs 400.
 uint64_t SeedsOf(const NamedWorld& world, uint64_t seeds) {
   const uint64_t share = (seeds * world.tested_percent + 99) / 100;
   if (seeds < 500 || world.required_marks.empty()) return share;
