@@ -16,6 +16,7 @@ flotilla_library(node
     replica_table_kept.cc
     replica_table_members.cc
     request_router.cc
+    revision_skipper.cc
     rollback_watch.cc
     shard_locator.cc
     api/errors.cc
@@ -121,6 +122,7 @@ flotilla_library(node
     peer_table.h
     replica_table.h
     request_router.h
+    revision_skipper.h
     rollback_watch.h
     shard_locator.h
     api/authorizer.h

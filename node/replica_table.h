@@ -11,10 +11,12 @@
 #include <vector>
 
 #include "absl/container/flat_hash_map.h"
+#include "absl/functional/function_ref.h"
 #include "base/lifetime.h"
 #include "node/peer_table.h"
 #include "node/replica/replica.h"
 #include "node/replica/start/replica_reopen.h"
+#include "node/revision_skipper.h"
 
 namespace flotilla::node {
 
@@ -118,11 +120,14 @@ class ReplicaTable {
   CommittedLog CommittedHere(ShardId shard) const;
   // Whether the group has all that this node's replica has committed. If not, it begins to keep it.
   bool MayDelete(const MembershipAnswer& answer);
+  void KeepChildren(
+      absl::FunctionRef<bool(const Replica& child, const kv::ShardOrigin& origin)> is_lost);
   void KeepChildrenThatGroupLacks(const MembershipAnswer& answer);
   void KeepChildrenThatOwnParentsLack();
   bool IsOfAnotherParent(const MembershipAnswer& answer) const;
   void Keep(ShardId shard, storage::KeepCause cause, bool is_removed,
             std::vector<ShardId> after = {});
+  void SkipRevisionsOf(const storage::KeptDescription& kept);
   void OnKept(ShardId shard, const absl::StatusOr<std::optional<storage::KeptReplica>>& kept);
   void RemoveKept(ShardId shard);
   void FindKept();
@@ -151,6 +156,7 @@ class ReplicaTable {
   std::vector<storage::KeptReplica> kept_;
   std::optional<MonoTime> list_kept_at_;
   uint64_t kept_listings_ = 0;  // counts those that have begun
+  RevisionSkipper revision_skipper_{context_};
   // The tombstones: a replica with a lower id may never run here again.
   std::map<ShardId, ReplicaId> lowest_allowed_;
   // The first replica of this process has had the data directory note that its log is in use.

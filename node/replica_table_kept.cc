@@ -1,11 +1,13 @@
 // How a node keeps a replica that may hold the last copy of some writes, where it would otherwise
 // delete it (decision 55).
 #include <algorithm>
+#include <functional>
 #include <utility>
 #include <vector>
 
 #include "base/check.h"
 #include "base/limit.h"
+#include "kv/metadata/metadata.h"
 #include "node/replica/start/replica_keeping.h"
 #include "node/replica_table.h"
 
@@ -25,6 +27,10 @@ void LogKept(const storage::KeptReplica& kept, Logger& logger) {
       "; compare them with flotilla kept diff, and see docs/kept-replicas.md";
   logger.Error("replica_kept",
                {{"shard", kept.description.shard}, {"path", kept.dir}, {"why", why}});
+}
+
+bool LacksSplit(const CommittedLog& parent, const Replica& child, const kv::ShardOrigin& origin) {
+  return parent.Compare({child.Committed().history, origin.split}) == Agreement::kDifferent;
 }
 
 }  // namespace
@@ -69,41 +75,37 @@ bool ReplicaTable::MayDelete(const MembershipAnswer& answer) {
   return !cause.has_value();
 }
 
-// The group has never seen these splits, so nobody will ever answer for the children.
-void ReplicaTable::KeepChildrenThatGroupLacks(const MembershipAnswer& answer) {
+// Keeps each replica of a shard that descends from a split for which `is_lost` holds.
+void ReplicaTable::KeepChildren(
+    absl::FunctionRef<bool(const Replica& child, const kv::ShardOrigin& origin)> is_lost) {
   std::vector<ShardId> children;
   for (const auto& [shard, replica] : running_) {
-    const CommittedLog own = replica->Committed();
-    const auto is_lost = [&](const kv::ShardOrigin& origin) {
-      return origin.parent == answer.group &&
-             answer.log.Compare({own.history, origin.split}) == Agreement::kDifferent;
-    };
-    // A child that has a leader goes only with this node's replica of its parent.
-    const bool gives_way =
-        !answer.member.replica.is_none() || replica->history_check().HasBeenLeaderless();
-    if (gives_way && std::ranges::any_of(replica->origins(), is_lost)) children.push_back(shard);
+    const auto is_lost_origin = std::bind_front(is_lost, std::cref(*replica));
+    if (std::ranges::any_of(replica->origins(), is_lost_origin)) children.push_back(shard);
   }
   for (const ShardId child : children) {
     Keep(child, storage::KeepCause::kContradicted, /*is_removed=*/true);
   }
 }
 
-// The leader of such a child can add this node again between the moment when the parent is kept and
-// the arrival of the other side's state.
+// The group has never seen these splits, so nobody will ever answer for the children.
+void ReplicaTable::KeepChildrenThatGroupLacks(const MembershipAnswer& answer) {
+  KeepChildren([&](const Replica& child, const kv::ShardOrigin& origin) {
+    // A child that has a leader goes only with this node's replica of its parent.
+    const bool gives_way =
+        !answer.member.replica.is_none() || child.history_check().HasBeenLeaderless();
+    return gives_way && origin.parent == answer.group && LacksSplit(answer.log, child, origin);
+  });
+}
+
+// The child of a lost split may still have a leader on another node. That leader can add this node
+// again before the new replica of the parent has received its state, and so is able to object.
 void ReplicaTable::KeepChildrenThatOwnParentsLack() {
-  if (kept_.empty()) return;
-  std::vector<ShardId> children;
-  for (const auto& [shard, replica] : running_) {
-    const auto is_lost = [this, own = replica->Committed()](const kv::ShardOrigin& origin) {
-      const Replica* const parent = Find(origin.parent);
-      return parent != nullptr && parent->HasLeader() &&
-             parent->Committed().Compare({own.history, origin.split}) == Agreement::kDifferent;
-    };
-    if (std::ranges::any_of(replica->origins(), is_lost)) children.push_back(shard);
-  }
-  for (const ShardId child : children) {
-    Keep(child, storage::KeepCause::kContradicted, /*is_removed=*/true);
-  }
+  KeepChildren([this](const Replica& child, const kv::ShardOrigin& origin) {
+    const Replica* const parent = Find(origin.parent);
+    return parent != nullptr && parent->HasLeader() &&
+           LacksSplit(parent->Committed(), child, origin);
+  });
 }
 
 // Such a child would own slots that its parent, as this node knows it, has never given up.
@@ -128,18 +130,34 @@ void ReplicaTable::Keep(ShardId shard, storage::KeepCause cause, bool is_removed
     starting_.erase(shard);
     failed_.at(shard).why = why;
   }
-  const storage::KeptDescription description{.shard = shard,
-                                             .replica = failed_.at(shard).replica,
-                                             .cause = cause,
-                                             .is_removed = is_removed,
-                                             .time = context_.env.clock.WallNow()};
+  storage::KeptDescription description{.shard = shard,
+                                       .replica = failed_.at(shard).replica,
+                                       .cause = cause,
+                                       .is_removed = is_removed,
+                                       .time = context_.env.clock.WallNow()};
+  if (cause == storage::KeepCause::kContradicted && shard != kv::kMetadataShard) {
+    // A replica that is not open may have had any slots.
+    const sharding::SlotRange slots =
+        stopped != nullptr ? stopped->descriptor().slot_range : sharding::SlotRange();
+    description.first_slot = slots.first.value;
+    description.last_slot = slots.last.value;
+    description.skip_to_revision = RevisionSkipper::RevisionBeyond(
+        stopped != nullptr ? stopped->revision() : 0, description.time);
+  }
+  SkipRevisionsOf(description);
   const bool is_new = keeping_.emplace(shard, PendingKeep{description, std::move(after)}).second;
   FLOTILLA_CHECK(is_new);
   // The answers come last, because each may bring the next request.
   if (stopped != nullptr) stopped->FailAll(port_.elsewhere(shard));
 }
 
+void ReplicaTable::SkipRevisionsOf(const storage::KeptDescription& kept) {
+  if (kept.skip_to_revision == 0) return;
+  revision_skipper_.Add({{kept.first_slot}, {kept.last_slot}}, kept.skip_to_revision);
+}
+
 void ReplicaTable::ContinueKeeping() {
+  revision_skipper_.Tick();
   const MonoTime now = context_.env.clock.Now();
   for (auto& [shard, keep] : keeping_) {
     std::erase_if(keep.after, [this](ShardId other) { return !keeping_.contains(other); });
@@ -204,8 +222,9 @@ void ReplicaTable::FindKept() {
   OnKeptListed(storage::ListKeptReplicas(context_.env.disk, context_.options.data_dir));
   for (const storage::KeptReplica& kept : kept_) {
     LogKept(kept, context_.env.logger);
-    // The last process may have ended before it wrote the tombstone.
+    // The last process may have ended before it had taken these two steps.
     const storage::KeptDescription& was = kept.description;
+    SkipRevisionsOf(was);
     if (was.is_removed && failed_.contains(was.shard) && Holds(was.shard, was.replica))
       RemoveKept(was.shard);
   }

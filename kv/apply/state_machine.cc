@@ -126,6 +126,7 @@ class KvStateMachine final : public StateMachine {
   absl::StatusOr<CommandResult> Run(const RestorePage& page, const Context& context);
   CommandResult Run(const KeepHistory& keep, const Context& context);
   absl::StatusOr<CommandResult> Run(const TrimHistory& trim, const Context& context);
+  CommandResult Run(const SkipRevisions& skip, const Context& context);
   CommandResult Run(const DropView& drop, const Context&);
   template <TxnStep T>
   absl::StatusOr<CommandResult> Run(const T& step, const Context& context) {
@@ -485,7 +486,7 @@ absl::StatusOr<CommandResult> KvStateMachine::Run(const RestorePage& page, const
   absl::StatusOr<CommandResult> result =
       ApplyRestorePage(page, context.position, scope, applied_, sessions_);
   // Restored rows are not recorded, so watches must list them.
-  if (applied_.restore.running) ranges_.DropAll(scope);
+  if (applied_.restore.running && !ranges_.empty()) ranges_.DropAll(scope);
   return result;
 }
 
@@ -507,6 +508,17 @@ absl::StatusOr<CommandResult> KvStateMachine::Run(const TrimHistory& trim, const
   FLOTILLA_ASSIGN_OR_RETURN(const bool has_trimmed_saved, ranges_.TrimSaved(scope, trim));
   const bool has_dropped_all = ranges_.Lapse(scope, trim);
   return TrimHistoryResult{has_trimmed_all && has_trimmed_saved && has_dropped_all}.ToResult();
+}
+
+CommandResult KvStateMachine::Run(const SkipRevisions& skip, const Context& context) {
+  const sharding::SlotRange& slot_range = applied_.descriptor.slot_range;
+  if (!slot_range.Contains(skip.slot)) return {.code = ResultCode::kWrongShard};
+  if (applied_.revision < skip.revision) {
+    applied_.revision = skip.revision;
+    // Even without ranges, because a watch may have registered its range in the lost history.
+    ranges_.DropAll(ScopeOf(0, applied_.revision, context.scope));
+  }
+  return {.slot_range = slot_range};
 }
 
 // The replica makes the child out of the state that this entry leaves behind.

@@ -47,6 +47,24 @@ struct TrimHistory {
   void Validate(Validator&) const {}
 };
 
+// Raises the revision of the shard that owns `slot` to `revision`, and makes all earlier cursors of
+// watches invalid. It does nothing in a shard that has got that far. The result has the slot range.
+struct SkipRevisions {
+  uint64_t revision = 0;
+  sharding::Slot slot;
+
+  static constexpr std::string_view kName = "skip_revisions";
+  static constexpr Role kRole = Role::kInternal;
+  static constexpr Handling kHandling{.passes_overload = true};
+  static constexpr Tag kTags[] = {{.number = 48, .since = 5}};
+  static void Fields(auto& self, auto& codec) { codec(self.revision, self.slot); }
+  sharding::Slot AddressedSlot() const { return slot; }
+  bool Grows() const { return false; }
+  void Validate(Validator& check) const {
+    check.Require(revision < uint64_t{1} << 63, "the revision leaves too few for later writes");
+  }
+};
+
 // Reads a page of the changes that follow the revision `after`. The owner of the first of `slots`
 // answers, and ReadResult::slot_range tells which of the others the page covers.
 //

@@ -192,7 +192,7 @@ using Operation =
                      Reap, redis::Call, DigestPage, RestorePage, CompareAndDelete, Expire,
                      GrantLease, RenewLease, LeasePut, RevokeLease, Lock, KeepHistory, TrimHistory,
                      BeginTxn, PrepareTxn, DecideTxn, FinishTxn, ForgetTxns, HoldRanges,
-                     RecordIntents, ReleaseHold, DropView, RaiseLimits>;
+                     RecordIntents, ReleaseHold, DropView, RaiseLimits, SkipRevisions>;
 
 }  // namespace flotilla::kv
 

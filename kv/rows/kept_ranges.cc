@@ -127,7 +127,6 @@ bool KeptRanges::Lapse(const CommandScope& scope, const TrimHistory& trim) {
 }
 
 void KeptRanges::DropAll(const CommandScope& scope) {
-  if (empty()) return;
   for (auto& [id, row] : ranges_) {
     DropSaved(scope, row);
     scope.rows.Delete(RangeRowKey(id));

@@ -44,11 +44,6 @@ std::optional<kv::Operation> LeaderMaintenance::NextReap() {
 }
 
 std::optional<kv::Operation> LeaderMaintenance::NextTrim() {
-  // A watch may have followed another history of the log, and its cursor does not show that. So all
-  // watches start anew once that history has gone (decision 55).
-  const bool is_contradicted = !history_check_.contradicted_by().is_none();
-  if (std::exchange(was_contradicted_, is_contradicted) && !is_contradicted)
-    history_pace_.DropAll();
   return history_pace_.BeginPage(shared_.applied, context_.options, shared_.Now(),
                                  context_.node.disk_low);
 }

@@ -8,7 +8,6 @@
 #include <cstdint>
 #include <optional>
 
-#include "node/replica/members/history_check.h"
 #include "node/replica/serving/replica_requests.h"
 #include "node/replica/shared/replica_shared.h"
 #include "node/replica/split/shard_splitter.h"
@@ -20,9 +19,8 @@ namespace flotilla::node {
 
 class LeaderMaintenance {
  public:
-  LeaderMaintenance(ReplicaShared& shared, ReplicaRequests& requests, const ShardSplitter& splitter,
-                    const HistoryCheck& history_check)
-      : shared_(shared), requests_(requests), splitter_(splitter), history_check_(history_check) {}
+  LeaderMaintenance(ReplicaShared& shared, ReplicaRequests& requests, const ShardSplitter& splitter)
+      : shared_(shared), requests_(requests), splitter_(splitter) {}
   ~LeaderMaintenance() { context_.env.executor.Cancel(reap_timer_); }
 
   // Says when a job looks for work.
@@ -50,7 +48,6 @@ class LeaderMaintenance {
   ReplicaContext& context_ = shared_.context;
   ReplicaRequests& requests_;
   const ShardSplitter& splitter_;
-  const HistoryCheck& history_check_;
   std::array<Job, 4> jobs_{{
       {kTurn, &LeaderMaintenance::NextReap, &LeaderMaintenance::OnReaped},
       {kTurn, &LeaderMaintenance::NextTrim, &LeaderMaintenance::OnTrimmed},
@@ -61,7 +58,6 @@ class LeaderMaintenance {
   ReapPace reap_pace_{shared_.Now()};
   TimerId reap_timer_ = 0;
   HistoryPace history_pace_;
-  bool was_contradicted_ = false;
   SweepPace sweep_pace_;
 };
 

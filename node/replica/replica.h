@@ -99,6 +99,7 @@ class Replica {
   bool HasLeader() const { return shared_.HasLeader(); }
   Route CurrentRoute() const { return shared_.CurrentRoute(); }
   const sharding::ShardDescriptor& descriptor() const { return shared_.applied.descriptor; }
+  uint64_t revision() const { return shared_.applied.revision; }
   const kv::Limits& limits() const { return shared_.applied.limits; }
   const raft::Configuration& configuration() const { return shared_.core.configuration(); }
   bool HasFailed() const { return shared_.phase.has_failed(); }
@@ -146,7 +147,7 @@ class Replica {
   SnapshotSender sender_;
   LogTrimmer trimmer_;
   ShardSplitter splitter_;
-  LeaderMaintenance maintenance_{shared_, requests_, splitter_, history_check_};
+  LeaderMaintenance maintenance_{shared_, requests_, splitter_};
   Scrubber scrubber_;
   SnapshotInstaller installer_;
   BackupReaders backups_{shared_, trimmer_};

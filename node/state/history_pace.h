@@ -25,19 +25,16 @@ class HistoryPace {
     static constexpr uint64_t kBytesOnLowDisk = 1 << 20;
     FLOTILLA_LIMIT(uint32_t, kRowsPerPage, 4096, 1);
     FLOTILLA_LIMIT(Duration, kBetweenPages, 10ms, 1ms);
-    drops_all_ &= !applied.history.empty();
     if (applied.history.empty() || now < last_page_ + kBetweenPages) {
       return std::nullopt;
     }
     // History ages by session time, to which one entry adds a tenth of the idle expiry at most.
     const Duration interval =
         std::min(options.history_retention / 16, applied.session_limits.idle_expiry / 20);
-    const bool is_due = drops_all_ || has_backlog_ ||
-                        applied.history.bytes > options.history_bytes ||
+    const bool is_due = has_backlog_ || applied.history.bytes > options.history_bytes ||
                         now >= last_page_ + interval;
     if (!is_due) return std::nullopt;
     last_page_ = now;
-    if (drops_all_) return kv::TrimHistory{.keep_ms = 0, .keep_bytes = 0, .rows = kRowsPerPage};
     // The margin keeps a busy shard from trimming a few rows at a time.
     const uint64_t keep_bytes = options.history_bytes - options.history_bytes / 32;
     return kv::TrimHistory{
@@ -46,17 +43,11 @@ class HistoryPace {
         .rows = kRowsPerPage};
   }
 
-  void EndPage(bool has_backlog) {
-    has_backlog_ = has_backlog;
-    drops_all_ &= has_backlog;
-  }
-  // Makes the next pages drop all changes and ranges, which invalidates every watch's cursor.
-  void DropAll() { drops_all_ = true; }
+  void EndPage(bool has_backlog) { has_backlog_ = has_backlog; }
 
  private:
   MonoTime last_page_{};
   bool has_backlog_ = false;
-  bool drops_all_ = false;
 };
 
 }  // namespace flotilla::node

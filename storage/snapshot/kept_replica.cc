@@ -22,7 +22,7 @@ constexpr RecordFormat kKeptFormat{'k', 1, "description of a kept replica"};
 
 void KeptFields(auto& kept, auto& codec) {
   codec(kept.shard, kept.replica, kept.cause, kept.is_removed, kept.time, kept.engine_note,
-        kept.first_index, kept.last_index);
+        kept.first_index, kept.last_index, kept.first_slot, kept.last_slot, kept.skip_to_revision);
 }
 
 std::string KeptEntriesPath(const std::string& dir, LogIndex first) {

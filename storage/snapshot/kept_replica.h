@@ -38,6 +38,10 @@ struct KeptDescription {
   // The log files have the entries from `first_index` to `last_index`.
   LogIndex first_index{};
   LogIndex last_index{};
+  // The shards that serve these slots must skip to this revision, unless it is 0.
+  uint16_t first_slot = 0;
+  uint16_t last_slot = 0;
+  uint64_t skip_to_revision = 0;
 };
 
 struct KeptReplica {

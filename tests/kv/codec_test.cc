@@ -320,6 +320,7 @@ std::vector<Codec> CoordinationCodecs() {
       command("lock", Lock{lease, "k", "v", 5, true}),
       command("keep_history", KeepHistory{"a", "b", {258}}),
       command("trim_history", TrimHistory{1, 2, 3}),
+      command("skip_revisions", SkipRevisions{5, {258}}),
       read("get_lease", GetLease{lease, 9}),
       read("read_changes", ReadChanges{"a", "b", {{1}, {2}}, 3, 4, true, 5}),
       {"read_result_with_changes", EncodeReadResult({.lease_ttl_ms = 5, .change_pages = {page}}),

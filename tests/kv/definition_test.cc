@@ -69,7 +69,7 @@ struct Truncate {
   static constexpr std::string_view kName = "truncate";
   static constexpr Role kRole = Role::kData;
   static constexpr Handling kHandling{};
-  static constexpr Tag kTags[] = {{.number = 48, .since = 5}};
+  static constexpr Tag kTags[] = {{.number = 49, .since = 5}};
   static void Fields(auto& self, auto& codec) { codec(self.key, self.size); }
   void ListKeys(KeyVisitor use) const { use({Access::kReadWrite, key}); }
   bool Grows() const { return false; }
@@ -82,7 +82,7 @@ TEST(Definition, OneListOfFieldsEncodesAndDecodes) {
   using Extended = OperationVariant<Put, Truncate>;
   std::string bytes;
   FieldWriter{bytes}(Extended(Truncate{"k", 5}));
-  EXPECT_EQ(bytes, "\x30\x01k\x05");
+  EXPECT_EQ(bytes, "\x31\x01k\x05");
   Decoder in(bytes);
   Extended decoded;
   FieldReader{in}(decoded);

@@ -155,6 +155,23 @@ TEST_F(History, ARestoreDropsTheRangesAndRefusesNewOnes) {
   EXPECT_TRUE(Page({.from = "a", .to = "b", .after = start}).is_compacted);
 }
 
+TEST_F(History, SkippingRevisionsEndsTheCursorsOfAnotherHistory) {
+  const uint64_t foreign = Keep("a", "b") + 1;
+  shard_.Do(Put{"a", "v"});
+  shard_.Do(SkipRevisions{.revision = 1000});
+  EXPECT_GT(shard_.Do(Put{"a", "v"}).version, 1000);
+  const uint64_t start = Keep("a", "b");
+  EXPECT_TRUE(Page({.from = "a", .to = "b", .after = foreign}).is_compacted);
+  // A repeated command leaves the newer watches alone.
+  EXPECT_EQ(shard_.Do(SkipRevisions{.revision = 1000}).slot_range, sharding::SlotRange());
+  EXPECT_FALSE(Page({.from = "a", .to = "b", .after = start}).is_compacted);
+}
+
+TEST_F(History, SkippingRevisionsTellsTheFeedsEvenIfNoRangeIsKept) {
+  shard_.Do(SkipRevisions{.revision = 1000});
+  EXPECT_THAT(Recorded(500), ElementsAre("lapse "));
+}
+
 TEST_F(History, APageEndsBetweenCommands) {
   const uint64_t start = Keep();
   shard_.Do(Batch{{Put{"{t}a", "v"}, Put{"{t}b", "v"}}});

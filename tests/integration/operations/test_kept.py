@@ -155,6 +155,39 @@ def test_a_watch_that_has_seen_lost_writes_lists_its_keys_again(
         watch.wait()
 
 
+def test_versions_and_cursors_of_a_lost_history_never_become_valid_again(
+        make_cluster: Callable[..., GrpcCluster], program: pathlib.Path,
+        tmp_path: pathlib.Path) -> None:
+    cluster = make_cluster(3, ["--shards=1", "--balance=false"]).start()
+    restored, witness, absent = cluster.nodes
+    shell = Shell(program, restored, tmp_path)
+    watch = "flotilla watch --prefix k --cursor-file cursor --limit 1"
+
+    def version_after_puts(count: int) -> int:
+        last = shell.run(f"for i in $(seq {count}); do flotilla put k $i --json; done | tail -1")
+        return int(json.loads(last.stdout)["version"])
+
+    absent.terminate()
+    take_snapshot(restored, tmp_path)
+    wait_until_ready([restored.start(), witness])
+    lost_version = version_after_puts(20)
+    shell.run(f"{watch} --initial")
+    wait_for_commit(cluster, witness)
+
+    witness.terminate()
+    return_to_snapshot(restored, tmp_path)
+    wait_until_ready([restored.start(), absent.start()])
+    assert version_after_puts(1) < lost_version
+    shell.run("flotilla shard split 1")
+    witness.start()
+    wait_until(lambda: {each["kind"] for each in problems(shell)} == {"writes_may_be_missing"},
+               "the shards are whole again, and only the alarm is left")
+    wait_until(lambda: version_after_puts(1) > lost_version + 1000, "the shard has skipped")
+    shell.run("flotilla watch --prefix k --initial --limit 1")
+    version_after_puts(25)
+    shell.run(watch, code=8)
+
+
 def test_a_start_deletes_no_state_while_the_one_that_the_log_names_is_missing(
         make_cluster: Callable[..., GrpcCluster]) -> None:
     """The log may be older than the directory shards/, if the two are on different volumes."""

@@ -39,6 +39,8 @@ constexpr Duration kRollbackLimit = seconds(120);
 // Within this time after the last write, every replica has stored that it is committed.
 constexpr Duration kCommitSavedWithin = seconds(2);
 
+constexpr Duration kRevisionsSkippedWithin = seconds(5);
+
 // Takes the cluster world's options, with every shard on every node and disks that lose nothing.
 ClusterWorldOptions DrawRollbackOptions(const RunRequest& request) {
   Random random = SimWorld(request.seed).Stream("options");
@@ -54,6 +56,8 @@ ClusterWorldOptions DrawRollbackOptions(const RunRequest& request) {
   options.node.balance = false;
   options.node.split_bytes = options.node.split_load = 0;
   options.node.limits = {};
+  // A shard that has skipped revisions writes entries until it has trimmed the record of that.
+  options.node.history_retention = seconds(10);
   options.node.snapshot_bytes_per_second *= 16;
   return options;
 }
@@ -76,7 +80,7 @@ class RollbackWorld {
   void BringBack(const Nodes& nodes);
   // Writes, splits and changes leaders for a while.
   void Work(const Nodes& nodes, Duration most, Members members = Members::kStay);
-  void Put(NodeIndex at);
+  void Put(NodeIndex at, const std::string& key);
   void MoveToSpare(const node::ReplicaStatus& leader);
   void Change(const node::ReplicaStatus& leader, const Leaders& leaders, Members members);
   // Lets the replicas store what is committed. The writes so far must then never be deleted.
@@ -92,6 +96,7 @@ class RollbackWorld {
   void DropServed(std::set<std::string>& keys) const;
   absl::Status DropKept(NodeIndex node, std::set<std::string>& keys);
   void CheckKeys();
+  void CheckVersions(const std::set<std::string>& lost);
 
   ClusterRun run_;
   Nodes all_;
@@ -103,7 +108,7 @@ class RollbackWorld {
   bool have_members_changed_ = false;
   uint64_t writes_ = 0;
   uint64_t next_child_ = 100;
-  std::set<std::string> acknowledged_;
+  std::map<std::string, uint64_t> acknowledged_;  // with their versions
   std::set<std::string> owed_;
 };
 
@@ -246,7 +251,7 @@ void RollbackWorld::Work(const Nodes& nodes, Duration most, Members members) {
                              (members == Members::kRemoveWitness && drops_common_members_);
   const bool changes = changes_often || run_.random.Chance(1, 2);
   while (!run_.record.failed() && run_.world.now() < end) {
-    Put(run_.random.Pick(nodes));
+    Put(run_.random.Pick(nodes), "key" + std::to_string(++writes_));
     if (changes && run_.random.Below(changes_often ? 250 : 1000) <
                        static_cast<uint64_t>(pause / milliseconds(1))) {
       const Leaders leaders = LeadersAmong(nodes);
@@ -258,14 +263,15 @@ void RollbackWorld::Work(const Nodes& nodes, Duration most, Members members) {
   }
 }
 
-void RollbackWorld::Put(NodeIndex at) {
+void RollbackWorld::Put(NodeIndex at, const std::string& key) {
   if (run_.host->node(at) == nullptr) return;
-  const std::string key = "key" + std::to_string(++writes_);
   node::WriteRequest request;
   request.context.deadline = run_.host->machine(at).clock().Now() + seconds(1);
   request.command = MakeBytes(kv::EncodeCommand({.operation = kv::Put{.key = key, .value = "1"}}));
   run_.host->node(at)->Write(std::move(request), [this, key](const node::WriteReply& reply) {
-    if (reply.error.ok() && reply.result.code == kv::ResultCode::kOk) acknowledged_.insert(key);
+    if (reply.error.ok() && reply.result.code == kv::ResultCode::kOk) {
+      acknowledged_[key] = reply.result.version;
+    }
   });
 }
 
@@ -323,7 +329,7 @@ void RollbackWorld::MoveToSpare(const node::ReplicaStatus& leader) {
 }
 
 void RollbackWorld::Rest() {
-  owed_ = acknowledged_;
+  for (const auto& [key, version] : acknowledged_) owed_.insert(key);
   RunFor(kCommitSavedWithin);
 }
 
@@ -494,16 +500,39 @@ void RollbackWorld::CheckKeys() {
   std::set<std::string> missing = owed_;
   DropServed(missing);
   if (missing.empty()) run_.record.Mark("rollback.nothing_missing");
+  const std::set<std::string> lost = missing;
   for (const NodeIndex node : all_) {
     if (const absl::Status read = DropKept(node, missing); !read.ok()) {
       return run_.record.Fail("kept replica on node " + std::to_string(node) + ": " +
                               read.ToString());
     }
   }
-  if (missing.empty()) return;
-  run_.record.Fail("the last copy of " + *missing.begin() + " in slot " +
-                   std::to_string(sharding::SlotOf(*missing.begin()).value) + " was deleted, of " +
-                   std::to_string(missing.size()) + " such keys");
+  if (!missing.empty()) {
+    return run_.record.Fail("the last copy of " + *missing.begin() + " in slot " +
+                            std::to_string(sharding::SlotOf(*missing.begin()).value) +
+                            " was deleted, of " + std::to_string(missing.size()) + " such keys");
+  }
+  CheckVersions(lost);
+}
+
+// A client may hold the version of a lost write, as a fencing token or a watch's cursor.
+void RollbackWorld::CheckVersions(const std::set<std::string>& lost) {
+  const std::map<std::string, uint64_t> before = std::exchange(acknowledged_, {});
+  // The nodes that have kept the replicas tell the shards by themselves.
+  RunFor(kRevisionsSkippedWithin);
+  Await([&]() -> std::string {
+    for (const std::string& key : lost) {
+      if (acknowledged_.contains(key)) continue;
+      Put(run_.random.Pick(all_), key);
+    }
+    return acknowledged_.size() < lost.size() ? "a lost key cannot be written again" : "";
+  });
+  for (const auto& [key, version] : acknowledged_) {
+    if (!lost.contains(key) || version > before.at(key)) continue;
+    return run_.record.Fail("the version of " + key + " went back from " +
+                            std::to_string(before.at(key)) + " to " + std::to_string(version));
+  }
+  acknowledged_ = before;
 }
 
 }  // namespace
