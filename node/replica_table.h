@@ -92,6 +92,17 @@ class ReplicaTable {
   bool IsSettled(ShardId shard, ReplicaId replica) const;
 
  private:
+  // A replica of a shard that a split has made. It runs, or is too damaged to be opened.
+  struct Child {
+    ShardId shard;
+    LogHistory history;
+    std::vector<kv::ShardOrigin> origins;
+    bool has_been_leaderless = true;
+
+    bool IsUnknownTo(const CommittedLog& parent, const kv::ShardOrigin& origin) const {
+      return parent.Compare({history, origin.split}) == Agreement::kDifferent;
+    }
+  };
   struct PendingKeep {
     storage::KeptDescription description;
     std::vector<ShardId> after;  // the replicas that must move first
@@ -120,8 +131,8 @@ class ReplicaTable {
   CommittedLog CommittedHere(ShardId shard) const;
   // Whether the group has all that this node's replica has committed. If not, it begins to keep it.
   bool MayDelete(const MembershipAnswer& answer);
-  void KeepChildren(
-      absl::FunctionRef<bool(const Replica& child, const kv::ShardOrigin& origin)> is_lost);
+  std::vector<Child> ChildrenHere() const;
+  void KeepChildren(absl::FunctionRef<bool(const Child&, const kv::ShardOrigin&)> is_lost);
   void KeepChildrenThatGroupLacks(const MembershipAnswer& answer);
   void KeepChildrenThatOwnParentsLack();
   bool IsOfAnotherParent(const MembershipAnswer& answer) const;

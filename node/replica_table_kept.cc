@@ -29,10 +29,6 @@ void LogKept(const storage::KeptReplica& kept, Logger& logger) {
                {{"shard", kept.description.shard}, {"path", kept.dir}, {"why", why}});
 }
 
-bool LacksSplit(const CommittedLog& parent, const Replica& child, const kv::ShardOrigin& origin) {
-  return parent.Compare({child.Committed().history, origin.split}) == Agreement::kDifferent;
-}
-
 }  // namespace
 
 CommittedLog ReplicaTable::CommittedHere(ShardId shard) const {
@@ -75,36 +71,50 @@ bool ReplicaTable::MayDelete(const MembershipAnswer& answer) {
   return !cause.has_value();
 }
 
-// Keeps each replica of a shard that descends from a split for which `is_lost` holds.
-void ReplicaTable::KeepChildren(
-    absl::FunctionRef<bool(const Replica& child, const kv::ShardOrigin& origin)> is_lost) {
-  std::vector<ShardId> children;
+std::vector<ReplicaTable::Child> ReplicaTable::ChildrenHere() const {
+  std::vector<Child> children;
   for (const auto& [shard, replica] : running_) {
-    const auto is_lost_origin = std::bind_front(is_lost, std::cref(*replica));
-    if (std::ranges::any_of(replica->origins(), is_lost_origin)) children.push_back(shard);
+    if (replica->origins().empty()) continue;
+    children.push_back({shard, replica->Committed().history, replica->origins(),
+                        replica->history_check().HasBeenLeaderless()});
   }
-  for (const ShardId child : children) {
-    Keep(child, storage::KeepCause::kContradicted, /*is_removed=*/true);
+  for (const auto& [shard, failed] : failed_) {
+    if (!absl::IsDataLoss(failed.why) || keeping_.contains(shard) || starting_.contains(shard))
+      continue;
+    const std::optional<storage::RecalledGroup> recalled = context_.log.Recall(shard);
+    if (!recalled.has_value()) continue;
+    CopyHistory stored = DecodeCopyHistory(recalled->group.copy_history, LogIndex());
+    children.push_back({shard, std::move(stored.log), std::move(stored.origins)});
+  }
+  return children;
+}
+
+// Keeps each replica that descends from a split for which `is_lost` holds.
+void ReplicaTable::KeepChildren(
+    absl::FunctionRef<bool(const Child&, const kv::ShardOrigin&)> is_lost) {
+  for (const Child& child : ChildrenHere()) {
+    if (std::ranges::any_of(child.origins, std::bind_front(is_lost, std::cref(child)))) {
+      Keep(child.shard, storage::KeepCause::kContradicted, /*is_removed=*/true);
+    }
   }
 }
 
 // The group has never seen these splits, so nobody will ever answer for the children.
 void ReplicaTable::KeepChildrenThatGroupLacks(const MembershipAnswer& answer) {
-  KeepChildren([&](const Replica& child, const kv::ShardOrigin& origin) {
+  KeepChildren([&](const Child& child, const kv::ShardOrigin& origin) {
     // A child that has a leader goes only with this node's replica of its parent.
-    const bool gives_way =
-        !answer.member.replica.is_none() || child.history_check().HasBeenLeaderless();
-    return gives_way && origin.parent == answer.group && LacksSplit(answer.log, child, origin);
+    const bool gives_way = !answer.member.replica.is_none() || child.has_been_leaderless;
+    return gives_way && origin.parent == answer.group && child.IsUnknownTo(answer.log, origin);
   });
 }
 
 // The child of a lost split may still have a leader on another node. That leader can add this node
 // again before the new replica of the parent has received its state, and so is able to object.
 void ReplicaTable::KeepChildrenThatOwnParentsLack() {
-  KeepChildren([this](const Replica& child, const kv::ShardOrigin& origin) {
+  KeepChildren([this](const Child& child, const kv::ShardOrigin& origin) {
     const Replica* const parent = Find(origin.parent);
     return parent != nullptr && parent->HasLeader() &&
-           LacksSplit(parent->Committed(), child, origin);
+           child.IsUnknownTo(parent->Committed(), origin);
   });
 }
 

@@ -173,10 +173,11 @@ void ReplicaTable::AskAboutReplicas() {
     }
     if (replica->HasLeader() && !MayHaveAnotherSide(*replica)) continue;
     ask_about(shard, replica->self(), replica->failure());
-    if (replica->Committed().history.empty() || !replica->history_check().HasBeenLeaderless())
-      continue;
+  }
+  for (const Child& child : ChildrenHere()) {
+    if (child.history.empty() || !child.has_been_leaderless) continue;
     // It may stem from a split that its parent's group has lost.
-    for (const kv::ShardOrigin& origin : replica->origins()) {
+    for (const kv::ShardOrigin& origin : child.origins) {
       ask_about(origin.parent, {context_.options.node, ReplicaId()}, absl::OkStatus());
     }
   }

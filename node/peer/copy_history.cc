@@ -7,12 +7,13 @@ namespace flotilla::node {
 
 namespace {
 
-constexpr RecordFormat kCopyHistoryFormat{'e', 2, "descent"};
+constexpr RecordFormat kCopyHistoryFormat{'e', 3, "descent"};
 
 void CopyHistoryFields(auto& history, auto& codec) {
   codec(history.copied_at);
-  if (codec.Since(2)) return HistoryFields(history.ancestors, history.log, codec);
-  AncestorsFields(history.ancestors, codec);
+  if (!codec.Since(2)) return AncestorsFields(history.ancestors, codec);
+  HistoryFields(history.ancestors, history.log, codec);
+  if (codec.Since(3)) codec(history.origins);
 }
 
 }  // namespace
@@ -25,7 +26,8 @@ Ancestors AncestorsOfCopy(ReplicaId source, Ancestors of_source) {
 
 std::string EncodeCopyHistory(const CopyHistory& copy_history) {
   if (!copy_history.ancestors.has_value() && copy_history.log.empty()) return "";
-  return kCopyHistoryFormat.Write(copy_history.log.empty() ? 1 : 2, [&](FieldWriter& codec) {
+  const uint8_t with_log = copy_history.origins.empty() ? 2 : 3;
+  return kCopyHistoryFormat.Write(copy_history.log.empty() ? 1 : with_log, [&](FieldWriter& codec) {
     CopyHistoryFields(copy_history, codec);
   });
 }

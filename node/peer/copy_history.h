@@ -8,9 +8,11 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/ids.h"
 #include "base/limit.h"
+#include "kv/applied_state.h"
 #include "node/peer/log_history.h"
 
 namespace flotilla::node {
@@ -30,6 +32,8 @@ struct CopyHistory {
   LogIndex copied_at{};
   // The history of the entries in the replica's state and in its log.
   LogHistory log{};
+  // Those of the state, for the case that it cannot be opened. They are stored only with `log`.
+  std::vector<kv::ShardOrigin> origins{};
 
   // Of an initial node, and of a replica that has agreed with all others since it was copied.
   static CopyHistory Independent() { return {.ancestors = std::set<ReplicaId>()}; }

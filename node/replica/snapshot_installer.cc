@@ -112,7 +112,8 @@ void SnapshotInstaller::OnStateReplaced(absl::StatusOr<kv::AppliedState> applied
   const raft::SnapshotMeta& meta = shared_.phase.snapshot().manifest.meta;
   shared_.copy_history = {.ancestors = shared_.phase.snapshot().ancestors,
                           .copied_at = meta.index,
-                          .log = shared_.phase.snapshot().history};
+                          .log = shared_.phase.snapshot().history,
+                          .origins = shared_.applied.origins};
   shared_.commit_in_history = meta.index;
   const raft::RaftStatus status = shared_.core.Status();
   storage::SnapshotRecord record{

@@ -255,6 +255,7 @@ ReplicaStart ShardSplitter::StartOfChild(Generation generation) const {
   // The child has whatever damage the parent has, and shares it with the same replicas.
   start.copy_history = shared_.copy_history;
   start.copy_history.log.TruncateFrom(shared_.applied.index.next());
+  start.copy_history.origins = shared_.applied.ChildState().origins;
   start.raft.group = shared_.applied.last_split->child.shard;
   start.raft.self = shared_.self;
   start.raft.hard_state = {

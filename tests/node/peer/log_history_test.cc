@@ -124,6 +124,15 @@ TEST(GoldenFormats, ACopyHistoryWithTheHistoryOfItsLog) {
   EXPECT_EQ(DecodeCopyHistory(golden, LogIndex(9)), history);
 }
 
+TEST(GoldenFormats, ACopyHistoryWithTheOriginsOfItsShard) {
+  const CopyHistory history{.copied_at = LogIndex(4),
+                            .log = GoldenHistory(),
+                            .origins = {{.parent = ShardId(1), .split = LogIndex(3)}}};
+  const std::string golden = tests::ReadGoldenFile("kept/descent_of_child.hex");
+  EXPECT_EQ(tests::ToHex(EncodeCopyHistory(history)), tests::ToHex(golden));
+  EXPECT_EQ(DecodeCopyHistory(golden, LogIndex(9)), history);
+}
+
 TEST(Envelope, AProbeStaysBehindItsHistoryReport) {
   EnvelopeWriter writer;
   writer.Add(HistoryReport(), MonoTime());

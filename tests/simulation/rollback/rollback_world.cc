@@ -28,10 +28,10 @@ using std::chrono::milliseconds;
 using std::chrono::seconds;
 
 constexpr std::string_view kRollbackMarks[] = {
-    "log.replica_contradicted", "log.replica_kept",        "rollback.key_only_kept",
-    "rollback.nothing_missing", "rollback.split_was_lost", "rollback.witness_removed",
-    "rollback.move_was_lost",   "log.shard_map_corrected", "log.directory_update_refused",
-
+    "log.replica_contradicted",      "log.replica_kept",        "rollback.key_only_kept",
+    "rollback.nothing_missing",      "rollback.split_was_lost", "rollback.witness_removed",
+    "rollback.move_was_lost",        "log.shard_map_corrected", "log.directory_update_refused",
+    "rollback.lost_child_destroyed",
 };
 
 // It covers the 30 s until a failed replica is reopened, and several snapshots.
@@ -85,6 +85,8 @@ class RollbackWorld {
   void Change(const node::ReplicaStatus& leader, const Leaders& leaders, Members members);
   // Lets the replicas store what is committed. The writes so far must then never be deleted.
   void Rest();
+  void DestroyChildOfLostSplit(const Leaders& lost_leaders, const Leaders& leaders,
+                               uint64_t writes_before);
   void Heal();
   void AcceptRollbackIfNeeded();
 
@@ -106,6 +108,7 @@ class RollbackWorld {
   const bool drops_common_members_ = run_.random.Chance(1, 6);
   bool has_faults_ = false;
   bool have_members_changed_ = false;
+  ShardId destroyed_;
   uint64_t writes_ = 0;
   uint64_t next_child_ = 100;
   std::map<std::string, uint64_t> acknowledged_;  // with their versions
@@ -168,7 +171,8 @@ RunResult RollbackWorld::Run() {
        drops_common_members_ || run_.random.Chance(1, 3) ? Members::kMoveToSpare : Members::kStay);
   Rest();
 
-  const Leaders lost_leaders = LeadersAmong(witnesses_);
+  const Leaders lost_leaders = LeadersAmong(Nodes(middle, order.end()));
+  const uint64_t writes_before = writes_;
   SendAway(witnesses_);
   machine.Kill();
   machine.disk().RestoreImage(image);
@@ -179,6 +183,10 @@ RunResult RollbackWorld::Run() {
   Rest();
 
   MarkSidesWithoutCommonMember(Nodes(order.begin(), middle + 1), lost_leaders);
+  if (!have_members_changed_ && run_.random.Chance(1, 2)) {
+    DestroyChildOfLostSplit(lost_leaders, LeadersAmong(Nodes(order.begin(), middle + 1)),
+                            writes_before);
+  }
   BringBack(witnesses_);
   if (run_.random.Chance(1, 2)) {
     has_faults_ = true;
@@ -333,6 +341,29 @@ void RollbackWorld::Rest() {
   RunFor(kCommitSavedWithin);
 }
 
+// No leader will ever replace such a replica, so its node must find out that it is not needed.
+void RollbackWorld::DestroyChildOfLostSplit(const Leaders& lost_leaders, const Leaders& leaders,
+                                            uint64_t writes_before) {
+  for (uint64_t write = writes_before + 1; write <= writes_; ++write) {
+    // A split is lost for certain once the other side has written to the child's slots.
+    const std::string key = "key" + std::to_string(write);
+    if (!acknowledged_.contains(key)) continue;
+    for (const auto& [shard, child] : lost_leaders) {
+      if (shard == kv::kMetadataShard || leaders.contains(shard) ||
+          !child.slot_range.Contains(sharding::SlotOf(key))) {
+        continue;
+      }
+      SimMachine& machine = run_.host->machine(witnesses_.front());
+      machine.Kill();
+      if (!machine.disk().RemoveTree("/data/shards/" + ToString(shard)).ok()) return;
+      run_.record.Mark("rollback.lost_child_destroyed");
+      destroyed_ = shard;
+      owed_.clear();
+      return;
+    }
+  }
+}
+
 void RollbackWorld::Heal() {
   has_faults_ = run_.safety_phase = false;
   run_.nemesis->Stop();
@@ -411,7 +442,8 @@ std::string RollbackWorld::WhatShardsLack() const {
     if (run_.host->node(node) == nullptr) return "node " + std::to_string(node) + " is down";
     for (const node::ReplicaStatus& replica : run_.host->node(node)->Status().replicas) {
       // A replica that has never received a state cannot tell which split it stems from.
-      if (leaders.contains(replica.shard) || replica.shard_version == 0) continue;
+      const bool is_empty = replica.shard_version == 0 && !replica.failed;
+      if (leaders.contains(replica.shard) || is_empty) continue;
       return "shard " + ToString(replica.shard) + " stays on node " + std::to_string(node) +
              " without a leader";
     }
@@ -484,6 +516,7 @@ absl::Status RollbackWorld::DropKept(NodeIndex node, std::set<std::string>& keys
     if (kept.description.cause != storage::KeepCause::kContradicted) {
       return absl::InternalError("only a scrub has noticed the fork of " + kept.dir);
     }
+    if (kept.description.shard == destroyed_) continue;
     FLOTILLA_ASSIGN_OR_RETURN(
         const auto shard,
         backup::RebuiltShard::FromKept({no_store, *disk, engines, "/scratch"}, kept.dir));
