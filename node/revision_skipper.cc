@@ -17,10 +17,11 @@ FLOTILLA_LIMIT(Duration, kSkipRetryInterval, 1s, 500ms);
 
 }  // namespace
 
-// The margin covers the writes that the replica has not applied. The clock covers a replica that
-// could not be opened, since no shard gives out more than a revision per microsecond.
+// Revisions stay behind the microseconds since 1970, which a restore relies on too. So the clock is
+// enough even for a replica that could not be opened. For a clock that is wrong, the margin covers
+// the writes that the replica has not applied. It must be small, or it would pass a correct clock.
 uint64_t RevisionSkipper::RevisionBeyond(uint64_t applied, WallTime now) {
-  return std::max(applied + (uint64_t{1} << 32), kv::UnixMillis(now) * 1000);
+  return std::max(applied + (uint64_t{1} << 24), kv::UnixMillis(now) * 1000);
 }
 
 void RevisionSkipper::Add(sharding::SlotRange slots, uint64_t revision) {
