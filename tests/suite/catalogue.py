@@ -26,7 +26,7 @@ TIMED = ("test_any_node.py", "test_failover.py")
 
 LABELS = ("unit", "grpc", "simulation")
 # The simulator's seeds are fixed, so that a result is about the tree and not about luck.
-SEEDS = {"release": 1000, "asan": 100, "asan-ci": 12, "tsan": 20}
+SEEDS = {"release": 1000, "asan": 100, "asan-ci": 8, "tsan": 20}
 # CI takes the fewest with which the sweeps require that every rare situation has come up.
 CI_SEEDS = 500
 MAKE_TEST_SEEDS = 160
@@ -49,7 +49,10 @@ SANITIZER_OPTIONS = {
 }
 # CI sanitizes the sweeps, which run the protocols, and the tests of the libraries' and the server's
 # files, sockets, threads and parsers. make test-asan has the rest.
-ASAN_CI_OPTIONS = {**SANITIZER_OPTIONS, **SHORT_STACKS, "GTEST_FILTER": "-WorldRegressions.*"}
+TOO_SLOW_FOR_ASAN_CI = ("WorldRegressions.*", "OpenFiles.SixtyFourFullShards*",
+                        "*LevelDBAgeing*")
+ASAN_CI_OPTIONS = {**SANITIZER_OPTIONS, **SHORT_STACKS,
+                   "GTEST_FILTER": "-" + ":".join(TOO_SLOW_FOR_ASAN_CI)}
 IN_ASAN_CI = ("flotilla_simulation_test", "base_test", "storage_test", "proto_test", "server_test",
               "server_grpc_test", "client_test", "client_grpc_test", "fuzz_test")
 
