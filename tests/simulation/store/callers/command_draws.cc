@@ -135,6 +135,9 @@ void CommandDraws::AddWrite(std::vector<Words>& commands, bool is_atomic) {
   if (checks && random_.Chance(1, 2)) commands.push_back({"pttl", keys[0]});
   commands.push_back(write);
   if (!checks) return;
+  // Two drawn deadlines are rarely equal, which is where GT and LT must refuse.
+  if (write[0].starts_with("pexpire") && write.size() == 3)
+    commands.push_back({write[0], key, write[2], write[2].back() % 2 == 0 ? "gt" : "lt"});
   commands.push_back({random_.Chance(2, 3) ? "pttl" : "pexpiretime", key});
   if (random_.Chance(1, 2))
     commands.push_back({write[0].starts_with('h') ? "hgetall" : "get", key});
