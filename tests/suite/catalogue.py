@@ -47,14 +47,10 @@ SANITIZER_OPTIONS = {
     "TSAN_OPTIONS": "halt_on_error=1:second_deadlock_stack=1:"
                     f"suppressions={ROOT}/tests/tsan_suppressions.txt",
 }
-# CI sanitizes the sweeps, which run the protocols, and the tests of the libraries' and the server's
-# files, sockets, threads and parsers. make test-asan has the rest.
-TOO_SLOW_FOR_ASAN_CI = ("WorldRegressions.*", "OpenFiles.SixtyFourFullShards*",
-                        "*LevelDBAgeing*")
-ASAN_CI_OPTIONS = {**SANITIZER_OPTIONS, **SHORT_STACKS,
-                   "GTEST_FILTER": "-" + ":".join(TOO_SLOW_FOR_ASAN_CI)}
-IN_ASAN_CI = ("flotilla_simulation_test", "base_test", "storage_test", "proto_test", "server_test",
-              "server_grpc_test", "client_test", "client_grpc_test", "fuzz_test")
+# CI sanitizes the sweeps, which run the cores of the server and the client with their parsers, and
+# the tests of files and threads. make test-asan has the rest.
+ASAN_CI_OPTIONS = {**SANITIZER_OPTIONS, **SHORT_STACKS, "GTEST_FILTER": "-WorldRegressions.*"}
+IN_ASAN_CI = ("flotilla_simulation_test", "base_test", "proto_test")
 
 
 def build(preset: str, name: str, *targets: str, needs: Sequence[Job] = ()) -> Job:
