@@ -60,7 +60,7 @@ if(FLOTILLA_SANITIZE)
 endif()
 option(FLOTILLA_SANITIZE_QUICKLY "Compile faster with clang's sanitizers, for a short run" OFF)
 if(FLOTILLA_SANITIZE_QUICKLY)
-  # Without line numbers, and with calls in place of inline checks, it takes a third less time.
+  # Line numbers and inline checks cost about a fifth of the time to compile.
   add_compile_options(-g0 -fsanitize-address-outline-instrumentation
                       -fno-sanitize=alignment,function,null,object-size,pointer-overflow,vptr)
 endif()

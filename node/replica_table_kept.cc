@@ -232,7 +232,7 @@ void ReplicaTable::FindKept() {
   OnKeptListed(storage::ListKeptReplicas(context_.env.disk, context_.options.data_dir));
   for (const storage::KeptReplica& kept : kept_) {
     LogKept(kept, context_.env.logger);
-    // The last process may have ended before it had taken these two steps.
+    // The last process may have ended before the shards skipped, or before it wrote the tombstone.
     const storage::KeptDescription& was = kept.description;
     SkipRevisionsOf(was);
     if (was.is_removed && failed_.contains(was.shard) && Holds(was.shard, was.replica))

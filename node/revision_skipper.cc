@@ -17,9 +17,10 @@ FLOTILLA_LIMIT(Duration, kSkipRetryInterval, 1s, 500ms);
 
 }  // namespace
 
-// Revisions stay behind the microseconds since 1970, which a restore relies on too. So the clock is
-// enough even for a replica that could not be opened. For a clock that is wrong, the margin covers
-// the writes that the replica has not applied. It must be small, or it would pass a correct clock.
+// No revision exceeds the current time in microseconds since 1970, so that time is a bound even if
+// the replica could not be opened. If the clock is behind, the margin covers the writes that the
+// replica has not applied. A large margin would put revisions ahead of the time, and a later
+// restore would then give out lower ones.
 uint64_t RevisionSkipper::RevisionBeyond(uint64_t applied, WallTime now) {
   return std::max(applied + (uint64_t{1} << 24), kv::UnixMillis(now) * 1000);
 }

@@ -32,7 +32,8 @@ struct CopyHistory {
   LogIndex copied_at{};
   // The history of the entries in the replica's state and in its log.
   LogHistory log{};
-  // Those of the state, for the case that it cannot be opened. They are stored only with `log`.
+  // The splits that made this shard. The state has them too, but may be too damaged to open. They
+  // are stored only if `log` is not empty.
   std::vector<kv::ShardOrigin> origins{};
 
   // Of an initial node, and of a replica that has agreed with all others since it was copied.
