@@ -35,10 +35,7 @@ HttpReply Page(const std::vector<HealthCheck>& checks, const HttpQuery& query,
   return reply;
 }
 
-HealthCheck CheckExecutor(const StatusBoard& board, Duration patience) {
-  const auto report = board.Latest();
-  if (report == nullptr) return {"executor", false, "the node is still starting"};
-  const Duration age = board.AgeOf(*report);
+HealthCheck CheckExecutor(Duration age, Duration patience) {
   const auto millis = std::chrono::duration_cast<std::chrono::milliseconds>(age).count();
   return {"executor", age < patience, absl::StrCat("it has been unresponsive for ", millis, " ms")};
 }
@@ -46,15 +43,16 @@ HealthCheck CheckExecutor(const StatusBoard& board, Duration patience) {
 }  // namespace
 
 HttpReply LivePage(const StatusBoard& board, const HttpQuery& query) {
+  const auto report = board.Latest();
   // A node that is still reading its log is alive.
-  if (board.Latest() == nullptr) return Page({{"process", true, ""}}, query);
-  return Page({{"process", true, ""}, CheckExecutor(board, kHung)}, query);
+  if (report == nullptr) return Page({{"process", true, ""}}, query);
+  return Page({{"process", true, ""}, CheckExecutor(board.AgeOf(*report), kHung)}, query);
 }
 
 HttpReply ReadyPage(const StatusBoard& board, const HttpQuery& query) {
   const auto report = board.Latest();
-  std::vector<HealthCheck> checks = {CheckExecutor(board, kLate)};
-  if (report == nullptr) return Page(checks, query);
+  if (report == nullptr) return Page({{"executor", false, "the node is still starting"}}, query);
+  std::vector<HealthCheck> checks = {CheckExecutor(board.AgeOf(*report), kLate)};
   const node::NodeStatus& status = report->status;
   checks.push_back({"cluster", status.phase == node::NodePhase::kServing,
                     absl::StrCat(AbslView(node::ToString(status.phase)), ": ", status.detail)});

@@ -69,6 +69,23 @@ TEST_F(PagesTest, ANodeThatIsOnlyStartingIsAliveButNotReady) {
   EXPECT_EQ(ReadyPage(board_, {}).status, 503);
 }
 
+TEST_F(PagesTest, TheFirstReportDoesNotMakeANodeReadyForAMoment) {
+  node_.ready = false;
+  for (int start = 0; start < 200; ++start) {
+    StatusBoard board(node_, executor_, clock_, [](bool) {});
+    std::promise<void> is_polling;
+    auto best_status = std::async(std::launch::async, [&] {
+      is_polling.set_value();
+      int status = 503;
+      while (status == 503 && board.Latest() == nullptr) status = ReadyPage(board, {}).status;
+      return status;
+    });
+    is_polling.get_future().wait();
+    board.Start();
+    ASSERT_EQ(best_status.get(), 503) << "in start " << start;
+  }
+}
+
 TEST_F(PagesTest, ARolloutWaitsUntilEachReplicaHasCaughtUpOnce) {
   const auto status_if_behind = [this](bool in_shard, bool in_metadata) {
     node_.status.replicas[0].is_behind = in_shard;
