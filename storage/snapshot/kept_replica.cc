@@ -18,11 +18,13 @@ namespace {
 
 constexpr std::string_view kKeptDir = "kept";
 constexpr std::string_view kKeptDescriptionFile = "KEPT";
-constexpr RecordFormat kKeptFormat{'k', 1, "description of a kept replica"};
+constexpr uint8_t kWithSkip = 2;
+constexpr RecordFormat kKeptFormat{'k', kWithSkip, "description of a kept replica"};
 
 void KeptFields(auto& kept, auto& codec) {
   codec(kept.shard, kept.replica, kept.cause, kept.is_removed, kept.time, kept.engine_note,
-        kept.first_index, kept.last_index, kept.first_slot, kept.last_slot, kept.skip_to_revision);
+        kept.first_index, kept.last_index);
+  if (codec.Since(kWithSkip)) codec(kept.first_slot, kept.last_slot, kept.skip_to_revision);
 }
 
 std::string KeptEntriesPath(const std::string& dir, LogIndex first) {
@@ -64,8 +66,8 @@ absl::Status WriteKeptEntries(Disk& disk, const std::string& dir,
 }
 
 absl::Status FinishKeptReplica(Disk& disk, const KeptReplica& kept, const std::string& state) {
-  std::string description =
-      kKeptFormat.Write(1, [&](FieldWriter& codec) { KeptFields(kept.description, codec); });
+  std::string description = kKeptFormat.Write(
+      kWithSkip, [&](FieldWriter& codec) { KeptFields(kept.description, codec); });
   FLOTILLA_RETURN_IF_ERROR(ReplaceFileDurably(disk, JoinPath(kept.dir, kKeptDescriptionFile),
                                               WithCrc32c(std::move(description))));
   // The state must not move into a directory that a crash could take away.

@@ -7,6 +7,7 @@ flotilla_test(storage
     engine_world.cc
     engine_world.h
     forgetful_disk_test.cc
+    kept_replica_test.cc
     leveldb_ageing_test.cc
     leveldb_compression_test.cc
     leveldb_database_test.cc
