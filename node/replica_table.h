@@ -8,6 +8,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <span>
 #include <vector>
 
 #include "absl/container/flat_hash_map.h"
@@ -92,16 +93,12 @@ class ReplicaTable {
   bool IsSettled(ShardId shard, ReplicaId replica) const;
 
  private:
-  // A replica of a shard that a split has made. It runs, or is too damaged to be opened.
+  // A view of a replica of a shard that a split has made. It runs, or is too damaged to be opened.
   struct Child {
     ShardId shard;
-    LogHistory history;
-    std::vector<kv::ShardOrigin> origins;
+    const LogHistory& history;
+    std::span<const kv::ShardOrigin> origins;
     bool has_been_leaderless = true;
-
-    bool IsUnknownTo(const CommittedLog& parent, const kv::ShardOrigin& origin) const {
-      return parent.Compare({history, origin.split}) == Agreement::kDifferent;
-    }
   };
   struct PendingKeep {
     storage::KeptDescription description;
@@ -131,7 +128,8 @@ class ReplicaTable {
   CommittedLog CommittedHere(ShardId shard) const;
   // Whether the group has all that this node's replica has committed. If not, it begins to keep it.
   bool MayDelete(const MembershipAnswer& answer);
-  std::vector<Child> ChildrenHere() const;
+  // `visit` must neither start nor stop a replica.
+  void ForEachChild(absl::FunctionRef<void(const Child&)> visit) const;
   void KeepChildren(absl::FunctionRef<bool(const Child&, const kv::ShardOrigin&)> is_lost);
   void KeepChildrenThatGroupLacks(const MembershipAnswer& answer);
   void KeepChildrenThatOwnParentsLack();

@@ -29,6 +29,13 @@ void LogKept(const storage::KeptReplica& kept, Logger& logger) {
                {{"shard", kept.description.shard}, {"path", kept.dir}, {"why", why}});
 }
 
+// Whether the parent has committed other entries than those that led to the child's split.
+bool LacksSplit(const CommittedLog& parent, const LogHistory& child,
+                const kv::ShardOrigin& origin) {
+  return parent.history.Compare(child, std::min(parent.commit, origin.split)) ==
+         Agreement::kDifferent;
+}
+
 }  // namespace
 
 CommittedLog ReplicaTable::CommittedHere(ShardId shard) const {
@@ -71,32 +78,32 @@ bool ReplicaTable::MayDelete(const MembershipAnswer& answer) {
   return !cause.has_value();
 }
 
-std::vector<ReplicaTable::Child> ReplicaTable::ChildrenHere() const {
-  std::vector<Child> children;
+void ReplicaTable::ForEachChild(absl::FunctionRef<void(const Child&)> visit) const {
   for (const auto& [shard, replica] : running_) {
     if (replica->origins().empty()) continue;
-    children.push_back({shard, replica->Committed().history, replica->origins(),
-                        replica->history_check().HasBeenLeaderless()});
+    visit({shard, replica->log_history(), replica->origins(),
+           replica->history_check().HasBeenLeaderless()});
   }
   for (const auto& [shard, failed] : failed_) {
     if (!absl::IsDataLoss(failed.why) || keeping_.contains(shard) || starting_.contains(shard))
       continue;
     const std::optional<storage::RecalledGroup> recalled = context_.log.Recall(shard);
     if (!recalled.has_value()) continue;
-    CopyHistory stored = DecodeCopyHistory(recalled->group.copy_history, LogIndex());
-    children.push_back({shard, std::move(stored.log), std::move(stored.origins)});
+    const CopyHistory stored = DecodeCopyHistory(recalled->group.copy_history, LogIndex());
+    visit({shard, stored.log, stored.origins});
   }
-  return children;
 }
 
 // Keeps each replica that descends from a split for which `is_lost` holds.
 void ReplicaTable::KeepChildren(
     absl::FunctionRef<bool(const Child&, const kv::ShardOrigin&)> is_lost) {
-  for (const Child& child : ChildrenHere()) {
-    if (std::ranges::any_of(child.origins, std::bind_front(is_lost, std::cref(child)))) {
-      Keep(child.shard, storage::KeepCause::kContradicted, /*is_removed=*/true);
-    }
-  }
+  std::vector<ShardId> lost;
+  ForEachChild([&](const Child& child) {
+    if (std::ranges::any_of(child.origins, std::bind_front(is_lost, std::cref(child))))
+      lost.push_back(child.shard);
+  });
+  for (const ShardId shard : lost)
+    Keep(shard, storage::KeepCause::kContradicted, /*is_removed=*/true);
 }
 
 // The group has never seen these splits, so nobody will ever answer for the children.
@@ -104,7 +111,8 @@ void ReplicaTable::KeepChildrenThatGroupLacks(const MembershipAnswer& answer) {
   KeepChildren([&](const Child& child, const kv::ShardOrigin& origin) {
     // A child that has a leader goes only with this node's replica of its parent.
     const bool gives_way = !answer.member.replica.is_none() || child.has_been_leaderless;
-    return gives_way && origin.parent == answer.group && child.IsUnknownTo(answer.log, origin);
+    return gives_way && origin.parent == answer.group &&
+           LacksSplit(answer.log, child.history, origin);
   });
 }
 
@@ -114,15 +122,14 @@ void ReplicaTable::KeepChildrenThatOwnParentsLack() {
   KeepChildren([this](const Child& child, const kv::ShardOrigin& origin) {
     const Replica* const parent = Find(origin.parent);
     return parent != nullptr && parent->HasLeader() &&
-           child.IsUnknownTo(parent->Committed(), origin);
+           LacksSplit(parent->Committed(), child.history, origin);
   });
 }
 
 // Such a child would own slots that its parent, as this node knows it, has never given up.
 bool ReplicaTable::IsOfAnotherParent(const MembershipAnswer& answer) const {
   const auto differs = [&](const kv::ShardOrigin& origin) {
-    return CommittedHere(origin.parent).Compare({answer.log.history, origin.split}) ==
-           Agreement::kDifferent;
+    return LacksSplit(CommittedHere(origin.parent), answer.log.history, origin);
   };
   return answer.origin.has_value() &&
          (differs(*answer.origin) || std::ranges::any_of(answer.earlier_origins, differs));

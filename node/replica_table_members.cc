@@ -174,13 +174,13 @@ void ReplicaTable::AskAboutReplicas() {
     if (replica->HasLeader() && !MayHaveAnotherSide(*replica)) continue;
     ask_about(shard, replica->self(), replica->failure());
   }
-  for (const Child& child : ChildrenHere()) {
-    if (child.history.empty() || !child.has_been_leaderless) continue;
+  ForEachChild([&](const Child& child) {
+    if (child.history.empty() || !child.has_been_leaderless) return;
     // It may stem from a split that its parent's group has lost.
     for (const kv::ShardOrigin& origin : child.origins) {
       ask_about(origin.parent, {context_.options.node, ReplicaId()}, absl::OkStatus());
     }
-  }
+  });
 }
 
 }  // namespace flotilla::node

@@ -107,6 +107,7 @@ class Replica {
   const absl::Status& failure() const { return shared_.phase.failure(); }
   const std::vector<kv::ShardOrigin>& origins() const { return shared_.applied.origins; }
   CommittedLog Committed() const { return shared_.Committed(); }
+  const LogHistory& log_history() const { return shared_.copy_history.log; }
   // Why its state must be kept when the replica ends, if it must.
   std::optional<storage::KeepCause> KeepCause() const;
   ReplicaStatus Status() const;
