@@ -170,12 +170,15 @@ def test_a_range_is_deleted_page_by_page_through_any_node_across_a_split(
     assert list(shell.records()) == ["log", "log0"]
 
 
-def test_a_range_deletion_without_a_majority_fails_in_time(cluster: GrpcCluster) -> None:
-    for node in cluster.nodes[1:]:
+def test_a_range_deletion_without_a_majority_fails_in_time(
+        make_cluster: Callable[..., GrpcCluster]) -> None:
+    # A leader that has noticed the loss of its majority logs nothing, and so knows the outcome.
+    survivor, *others = make_cluster(flags=STABLE_LEADERS).start().leader_first()
+    for node in others:
         node.kill()
-    error = refusal_of(cluster.nodes[0].kv.DeleteRange,
+    error = refusal_of(survivor.kv.DeleteRange,
                        api.kv.DeleteRangeRequest(header={"timeout_ms": 300}, start_key=b"\0"))
-    # The survivor led some shards, and has logged their parts.
+    # The survivor leads a shard, and has logged that shard's part.
     assert error.outcome == api.error.OUTCOME_UNKNOWN
 
 
