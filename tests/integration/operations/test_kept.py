@@ -27,9 +27,13 @@ def problems(shell: Shell) -> list[dict[str, str]]:
     return json.loads(shell.run("flotilla cluster health --json || true").stdout)["problems"]
 
 
-def take_snapshot(node: Node, folder: pathlib.Path) -> None:
-    node.terminate()
-    shutil.copytree(node.data, folder / "snapshot")
+def take_snapshot(cluster: GrpcCluster, folder: pathlib.Path) -> None:
+    """Copies the first node's directory. The third node stays away, and misses later writes."""
+    restored, witness, absent = cluster.nodes
+    absent.terminate()
+    restored.terminate()
+    shutil.copytree(restored.data, folder / "snapshot")
+    wait_until_ready([restored.start(), witness])
 
 
 def return_to_snapshot(node: Node, folder: pathlib.Path) -> None:
@@ -64,9 +68,7 @@ def test_the_only_copy_of_lost_writes_is_kept_and_can_be_put_back(
     cluster.start()
     shell = Shell(program, restored, tmp_path)
     shell.run("for key in changed deleted same; do flotilla put $key old || exit; done")
-    absent.terminate()
-    take_snapshot(restored, tmp_path)
-    wait_until_ready([restored.start(), witness])
+    take_snapshot(cluster, tmp_path)
     shell.run("flotilla get same")
     write_the_lost_keys(witness)
     wait_for_commit(cluster, witness)
@@ -131,9 +133,7 @@ def test_a_watch_that_has_seen_lost_writes_lists_its_keys_again(
                              "watch", "--prefix", "k/", "--initial"], output)
     try:
         wait_until(lambda: watched() == {"k/old"}, "the watch has listed its keys")
-        absent.terminate()
-        take_snapshot(restored, tmp_path)
-        wait_until_ready([restored.start(), witness])
+        take_snapshot(cluster, tmp_path)
         shell.run("flotilla put k/lost 1")
         wait_until(lambda: "k/lost" in watched(), "the watch has seen the write")
         wait_for_commit(cluster, witness)
@@ -167,9 +167,7 @@ def test_versions_and_cursors_of_a_lost_history_never_become_valid_again(
         last = shell.run(f"for i in $(seq {count}); do flotilla put k $i --json; done | tail -1")
         return int(json.loads(last.stdout)["version"])
 
-    absent.terminate()
-    take_snapshot(restored, tmp_path)
-    wait_until_ready([restored.start(), witness])
+    take_snapshot(cluster, tmp_path)
     lost_version = version_after_puts(20)
     shell.run(f"{watch} --initial")
     wait_for_commit(cluster, witness)
