@@ -1,12 +1,18 @@
 """`flotilla cluster settings` changes a cluster while it serves, and shards split by themselves."""
 
+import functools
+import itertools
 import json
 import pathlib
 from collections.abc import Callable
 from typing import Any
 
-from chaos.clusters.grpc_cluster import GrpcCluster
+import grpc
+
+from chaos.clusters.grpc_cluster import GrpcCluster, retry, shard_of
+from chaos.clusters.node import Node
 from chaos.clusters.processes import wait_until
+from chaos.clusters.python_api import api
 from resp import Wire, add_redis_ports
 from shell import Shell
 
@@ -22,6 +28,25 @@ def shards(shell: Shell) -> list[dict[str, Any]]:
     return listed
 
 
+def accepts_a_large_value(node: Node, key: bytes) -> bool:
+    """The condition fails, so nothing is stored."""
+    request = api.kv.CompareAndSwapRequest(condition={"key": key, "value": b"other"},
+                                           value=bytes((1 << 20) + 1))
+    try:
+        return not retry(lambda: node.kv.CompareAndSwap(request, timeout=10)).succeeded
+    except grpc.RpcError as error:
+        assert error.code() == grpc.StatusCode.INVALID_ARGUMENT, error
+        return False
+
+
+def raise_limits(shell: Shell, nodes: list[Node]) -> None:
+    """The command returns once the change is durable. Nodes and shards adopt it afterwards."""
+    shell.run("flotilla cluster settings --max-value-size 6MiB --max-command-size 8MiB")
+    key_of_shard = {shard_of(key): key for key in (b"%d" % number for number in range(1000))}
+    for key, node in zip(key_of_shard.values(), itertools.cycle(nodes)):
+        wait_until(functools.partial(accepts_a_large_value, node, key), "the limit is raised", 5)
+
+
 def test_a_raised_limit_applies_on_every_port_and_after_a_restart(
         make_cluster: MakeCluster, program: pathlib.Path, tmp_path: pathlib.Path) -> None:
     cluster = make_cluster(flags=["--http.keys=true"])
@@ -35,7 +60,7 @@ def test_a_raised_limit_applies_on_every_port_and_after_a_restart(
     assert opened_before("set", "r", value).startswith(b"-ERR")
     shell.run("flotilla put k < large", code=2)
 
-    shell.run("flotilla cluster settings --max-value-size 6MiB --max-command-size 8MiB")
+    raise_limits(shell, cluster.nodes)
     shell.run("flotilla put k < large && flotilla get k -o raw | cmp - large")
     assert opened_before("set", "r", value) == b"+OK\r\n"
     assert opened_before("eval", "return #redis.call('get', KEYS[1])", "1", "r") == b":5242880\r\n"
@@ -54,13 +79,14 @@ def test_a_backup_with_raised_limits_is_restored_once_the_new_cluster_has_them_t
     old, new = (Shell(program, make_cluster(1, folder=tmp_path / name).start().nodes[0], tmp_path)
                 for name in ("old", "new"))
     (tmp_path / "large").write_bytes(bytes(5 << 20))
-    raise_limits = "flotilla cluster settings --max-value-size 6MiB --max-command-size 8MiB"
     old.run("flotilla put small 1 && flotilla backup create b")
-    old.run(f"{raise_limits} && flotilla put k < large && flotilla backup create b")
+    raise_limits(old, [old.node])
+    old.run("flotilla put k < large && flotilla backup create b")
 
     assert "flotilla cluster settings" in new.run("flotilla backup restore b", code=1).stderr
     assert not new.records()
-    new.run(f"{raise_limits} && flotilla backup restore b")
+    raise_limits(new, [new.node])
+    new.run("flotilla backup restore b")
     new.run("flotilla get small && flotilla get k -o raw | cmp - large")
 
 
