@@ -1,8 +1,26 @@
 #include "base/disk.h"
 
+#include <algorithm>
+
 #include "base/status_macros.h"
 
 namespace flotilla {
+
+absl::StatusOr<std::unique_ptr<File>> Disk::RemoveAndHold(const std::string& path) {
+  FLOTILLA_RETURN_IF_ERROR(Remove(path));
+  return nullptr;
+}
+
+absl::Status Disk::RemoveGradually(const std::string& path) {
+  constexpr uint64_t kStepBytes = 1 << 20;
+  FLOTILLA_ASSIGN_OR_RETURN(const std::unique_ptr<File> file, RemoveAndHold(path));
+  for (uint64_t size = file == nullptr ? 0 : file->Size().value_or(0); size > 0;) {
+    size -= std::min(size, kStepBytes);
+    // Closing frees whatever is left.
+    if (!file->Truncate(size).ok()) break;
+  }
+  return absl::OkStatus();
+}
 
 absl::StatusOr<std::string> ReadWholeFile(Disk& disk, const std::string& path) {
   FLOTILLA_ASSIGN_OR_RETURN(std::unique_ptr<File> file, disk.Open(path, OpenMode::kReadOnly));

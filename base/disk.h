@@ -77,9 +77,12 @@ class Disk {
   // Names in a directory (not paths), sorted.
   virtual absl::StatusOr<std::vector<std::string>> List(const std::string& dir) = 0;
   virtual absl::Status Remove(const std::string& path) = 0;
+  // Like Remove. If no other name or descriptor refers to the file, it may return the open file,
+  // which holds its space until it is truncated or closed. Otherwise it returns null.
+  virtual absl::StatusOr<std::unique_ptr<File>> RemoveAndHold(const std::string& path);
   // Like Remove, for a large file. It frees the space in steps, because freeing much at once delays
   // the syncs of other files. So a crash may leave the file under its name, but shorter.
-  virtual absl::Status RemoveGradually(const std::string& path) { return Remove(path); }
+  absl::Status RemoveGradually(const std::string& path);
   // Removes a directory recursively; OK when it does not exist.
   virtual absl::Status RemoveTree(const std::string& dir) = 0;
   // Atomic; replaces `to` when it exists.

@@ -343,20 +343,16 @@ absl::Status PosixDisk::Remove(const std::string& path) {
 
 // On ext4 with online discard, a sync took 10 to 30 ms behind the removal of 64 MiB, and 1 ms
 // behind a step.
-absl::Status PosixDisk::RemoveGradually(const std::string& path) {
-  constexpr off_t kStepBytes = 1 << 20;
-  const auto file = OpenDescriptor(reserve_, path, O_WRONLY | O_NOFOLLOW);
+absl::StatusOr<std::unique_ptr<File>> PosixDisk::RemoveAndHold(const std::string& path) {
+  auto file = OpenDescriptor(reserve_, path, O_WRONLY | O_NOFOLLOW);
   FLOTILLA_RETURN_IF_ERROR(Remove(path));
   struct stat info;
   // A checkpoint may have a link to the file, and a transfer may be reading it.
   if (!file.ok() || ::fstat(file->get(), &info) != 0 || info.st_nlink > 0 ||
-      info.st_size <= kStepBytes || !IsOnlyDescriptor(file->get())) {
-    return absl::OkStatus();
+      !IsOnlyDescriptor(file->get())) {
+    return nullptr;
   }
-  // Closing frees whatever is left.
-  off_t size = info.st_size - kStepBytes;
-  while (size > 0 && ::ftruncate(file->get(), size) == 0) size -= kStepBytes;
-  return absl::OkStatus();
+  return std::make_unique<PosixFile>(*std::move(file), path);
 }
 
 absl::Status PosixDisk::RemoveTree(const std::string& dir) {

@@ -30,7 +30,7 @@ class PosixDisk : public Disk {
   absl::StatusOr<bool> Exists(const std::string& path) override;
   absl::StatusOr<std::vector<std::string>> List(const std::string& dir) override;
   absl::Status Remove(const std::string& path) override;
-  absl::Status RemoveGradually(const std::string& path) override;
+  absl::StatusOr<std::unique_ptr<File>> RemoveAndHold(const std::string& path) override;
   absl::Status RemoveTree(const std::string& dir) override;
   absl::Status Rename(const std::string& from, const std::string& to) override;
   absl::Status Link(const std::string& from, const std::string& to) override;

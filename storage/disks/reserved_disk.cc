@@ -16,6 +16,7 @@ constexpr uint64_t kDiskBlockBytes = 4096;
 constexpr uint64_t kNameBytes = kDiskBlockBytes;
 // With less free space than this, an error may be due to a full disk.
 constexpr uint64_t kLittleBytes = 1 << 20;
+constexpr uint64_t kRefillStepBytes = 32 * kDiskBlockBytes;
 
 // How much reserve to release when a write of `bytes` finds no space for the `i`-th time. It starts
 // at the write's own size, because others may take any surplus. It then grows, because a file
@@ -49,13 +50,13 @@ auto ReservedDisk::WithSpace(uint64_t bytes, uint64_t leave, Write write) {
 }
 
 template <typename Free>
-absl::Status ReservedDisk::KeepingSpace(Free free) {
+auto ReservedDisk::KeepingSpace(Free free) {
   std::optional<uint64_t> before;
   {
     MutexLock lock(mu_);
     if (Missing() > 0) before = FreeNow();
   }
-  absl::Status done = free();
+  auto done = free();
   if (before.has_value()) {
     MutexLock lock(mu_);
     TakeBack(*before);
@@ -63,20 +64,37 @@ absl::Status ReservedDisk::KeepingSpace(Free free) {
   return done;
 }
 
+absl::Status ReservedDisk::TruncateInSteps(File& file, uint64_t size) {
+  const auto is_short = [this] {
+    MutexLock lock(mu_);
+    return Missing() > 0;
+  };
+  for (uint64_t left = file.Size().value_or(0); left > size + kRefillStepBytes && is_short();) {
+    left -= kRefillStepBytes;
+    FLOTILLA_RETURN_IF_ERROR(KeepingSpace([&] { return file.Truncate(left); }));
+  }
+  return KeepingSpace([&] { return file.Truncate(size); });
+}
+
 class ReservedDisk::GrowingFile : public File {
  public:
-  GrowingFile(ReservedDisk& disk, std::unique_ptr<File> file, uint64_t leave)
-      : disk_(disk), file_(std::move(file)), leave_(leave) {}
+  enum class Kind { kTable, kRemoved, kOther };
+
+  GrowingFile(ReservedDisk& disk, std::unique_ptr<File> file, Kind kind)
+      : disk_(disk), file_(std::move(file)), kind_(kind) {}
 
   absl::StatusOr<std::string> Read(uint64_t offset, size_t size) const override {
     return file_->Read(offset, size);
   }
   absl::Status Write(uint64_t offset, std::string_view data) override {
-    return disk_.WithSpace(data.size(), leave_, [&] { return file_->Write(offset, data); });
+    const uint64_t leave = kind_ == Kind::kTable ? KeptFromTables(disk_.bytes_) : 0;
+    return disk_.WithSpace(data.size(), leave, [&] { return file_->Write(offset, data); });
   }
   absl::Status Sync() override { return file_->Sync(); }
   absl::Status DropCache() override { return file_->DropCache(); }
   absl::Status Truncate(uint64_t size) override {
+    // A table is truncated only to discard it. A crash between steps could damage other files.
+    if (kind_ != Kind::kOther) return disk_.TruncateInSteps(*file_, size);
     return disk_.KeepingSpace([&] { return file_->Truncate(size); });
   }
   // Allocating can wait, so it leaves the reserve alone.
@@ -88,7 +106,7 @@ class ReservedDisk::GrowingFile : public File {
  private:
   ReservedDisk& disk_;
   const std::unique_ptr<File> file_;
-  const uint64_t leave_;
+  const Kind kind_;
 };
 
 ReservedDisk::ReservedDisk(Disk& disk, std::string path, uint64_t bytes)
@@ -171,16 +189,18 @@ absl::StatusOr<std::unique_ptr<File>> ReservedDisk::Open(const std::string& path
     file = WithSpace(kNameBytes, 0, [&] { return disk_.Open(path, mode); });
   }
   FLOTILLA_RETURN_IF_ERROR(file.status());
-  const uint64_t leave = path.ends_with(".ldb") ? KeptFromTables(bytes_) : 0;
-  return std::make_unique<GrowingFile>(*this, *std::move(file), leave);
+  const auto kind = path.ends_with(".ldb") ? GrowingFile::Kind::kTable : GrowingFile::Kind::kOther;
+  return std::make_unique<GrowingFile>(*this, *std::move(file), kind);
 }
 
 absl::Status ReservedDisk::Remove(const std::string& path) {
   return KeepingSpace([&] { return disk_.Remove(path); });
 }
 
-absl::Status ReservedDisk::RemoveGradually(const std::string& path) {
-  return KeepingSpace([&] { return disk_.RemoveGradually(path); });
+absl::StatusOr<std::unique_ptr<File>> ReservedDisk::RemoveAndHold(const std::string& path) {
+  auto file = KeepingSpace([&] { return disk_.RemoveAndHold(path); });
+  if (!file.ok() || *file == nullptr) return file;
+  return std::make_unique<GrowingFile>(*this, *std::move(file), GrowingFile::Kind::kRemoved);
 }
 
 absl::Status ReservedDisk::RemoveTree(const std::string& dir) {

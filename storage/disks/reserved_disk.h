@@ -5,8 +5,8 @@
 //
 // The reserve is released piece by piece to the writes that need it, so other processes cannot take
 // it all at once. Optional writes check FreeBytes and stop much earlier. While the reserve is below
-// its size, space from removed files refills it before others can take that space. So the node
-// keeps its share of the disk, however often it restarts while others fill the rest.
+// its size, space from removed files refills it, also piece by piece. So the node keeps its share
+// of the disk, however often it restarts while others fill the rest.
 //
 // Thread-safe.
 #ifndef FLOTILLA_STORAGE_DISKS_RESERVED_DISK_H_
@@ -43,7 +43,7 @@ class ReservedDisk : public Disk {
     return disk_.List(dir);
   }
   absl::Status Remove(const std::string& path) override;
-  absl::Status RemoveGradually(const std::string& path) override;
+  absl::StatusOr<std::unique_ptr<File>> RemoveAndHold(const std::string& path) override;
   absl::Status RemoveTree(const std::string& dir) override;
   absl::Status Rename(const std::string& from, const std::string& to) override;
   absl::Status Link(const std::string& from, const std::string& to) override;
@@ -60,7 +60,9 @@ class ReservedDisk : public Disk {
   auto WithSpace(uint64_t bytes, uint64_t leave, Write write);
   // Calls `free` and refills the reserve, if it is short, from the freed space.
   template <typename Free>
-  absl::Status KeepingSpace(Free free);
+  auto KeepingSpace(Free free);
+  // The steps are small while the reserve is short, because others may take what a step frees.
+  absl::Status TruncateInSteps(File& file, uint64_t size);
   absl::Status Refill();
   // Releases up to `bytes` of the reserve. Returns false if at most `leave` bytes remain.
   bool GiveUp(uint64_t bytes, uint64_t leave) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);

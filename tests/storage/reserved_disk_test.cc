@@ -2,7 +2,9 @@
 
 #include <memory>
 #include <string>
+#include <utility>
 
+#include "base/status_macros.h"
 #include "tests/simulation/machine/sim_disk.h"
 #include <gtest/gtest.h>
 
@@ -71,6 +73,34 @@ TEST_F(ReservedDiskTest, WhatIsRemovedFillsItBeforeOthersDo) {
   ASSERT_TRUE(next.RemoveTree("folder").ok());
   EXPECT_EQ(Size(), kReserve) << "and what is more is free";
   EXPECT_EQ(*disk_.FreeBytes("/data/"), 5 * kMiB);
+}
+
+TEST_F(ReservedDiskTest, AProgramThatWritesDuringARemovalTakesLittleOfTheFile) {
+  // Once armed, it takes the first free space that the node looks at.
+  class SharedDisk : public simulation::SimDisk {
+   public:
+    using SimDisk::SimDisk;
+    absl::StatusOr<uint64_t> FreeBytes(const std::string& dir) override {
+      if (*SimDisk::FreeBytes(dir) > 0 && std::exchange(is_armed, false)) SetCapacity(UsedBytes());
+      return SimDisk::FreeBytes(dir);
+    }
+    // The simulated disk frees a file with its name, so the file keeps another one.
+    absl::StatusOr<std::unique_ptr<File>> RemoveAndHold(const std::string& path) override {
+      FLOTILLA_RETURN_IF_ERROR(Rename(path, "held"));
+      return Open("held", OpenMode::kReadWrite);
+    }
+    bool is_armed = false;
+  };
+  SharedDisk disk(1);
+  ASSERT_TRUE(disk.CreateDir("/data").ok());
+  ReservedDisk reserved(disk, "/data/RESERVE", kReserve);
+  ASSERT_TRUE(reserved.FreeBytes("/data/").ok());
+  disk.SetCapacity(disk.UsedBytes());
+  ASSERT_TRUE((*reserved.Open("a", OpenMode::kCreate))->Write(0, std::string(4 * kMiB, 'x')).ok());
+  disk.is_armed = true;
+  ASSERT_TRUE(reserved.RemoveGradually("a").ok());
+  EXPECT_FALSE(disk.is_armed);
+  EXPECT_EQ(disk.Peek("/data/RESERVE").size(), kReserve - kMiB / 8);
 }
 
 TEST_F(ReservedDiskTest, WhatFindsNoSpaceInVainCostsNothing) {
