@@ -68,7 +68,8 @@ class ClusterAdmin final : public Admin {
   // Calls the leader and follows redirects.
   AdminReply CallLeader(const ClusterStatus& cluster, uint64_t leader, const LeaderRpc& call);
   Status ChangeDuty(const DutyRequest& order);
-  // Calls the metadata leader and retries on transient errors.
+  // Calls the metadata leader and retries on transient errors. It also retries NOT_FOUND for a few
+  // seconds while the metadata shard lacks a node that answers.
   AdminReply AskMetadata(const LeaderRpc& call);
 
   StatusOr<SplitRequest> PlanSplit(uint64_t shard, const SplitOptions& options);

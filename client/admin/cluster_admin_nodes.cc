@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/limit.h"
 #include "client/admin/cluster_admin.h"
 
 namespace flotilla::client {
@@ -16,10 +17,19 @@ namespace {
 // replica.
 constexpr Duration kEmptyForGood = std::chrono::seconds(1);
 
+// A node may never be listed, for example if it was removed and still runs.
+FLOTILLA_LIMIT(Duration, kListingTimeout, 5s, 1s);
+
 std::string NodeName(uint64_t node) { return "node " + std::to_string(node); }
 
 uint64_t HeldBy(const ClusterNode& node) {
   return node.replicas + (node.directory_role.empty() ? 0 : 1);
+}
+
+// A new node serves before the metadata shard lists it, so callers may already name it or its zone.
+bool HasUnlistedNode(const ClusterStatus& cluster) {
+  return std::ranges::any_of(cluster.members(),
+                             [](const ClusterNode& node) { return node.duty.empty(); });
 }
 
 // Any node that answers can say who leads.
@@ -61,6 +71,7 @@ std::optional<ClusterNode> FindMember(const ClusterStatus& cluster, uint64_t nod
 AdminReply ClusterAdmin::AskMetadata(const LeaderRpc& call) {
   StallTimer timer = NewStallTimer();
   std::string under_way;
+  std::optional<MonoTime> listed_by;
   while (true) {
     const ClusterStatus cluster = channel_->Describe();
     // A running operation may block the request, so its progress renews the timeout.
@@ -68,7 +79,12 @@ AdminReply ClusterAdmin::AskMetadata(const LeaderRpc& call) {
     if (now != under_way) Renew(timer);
     under_way = std::move(now);
     AdminReply reply = CallLeader(cluster, WhomToAsk(cluster), call);
-    if (reply.status.ok() || !IsTransient(reply.status)) return reply;
+    if (reply.status.code() == StatusCode::kNotFound && HasUnlistedNode(cluster)) {
+      if (!listed_by.has_value()) listed_by = channel_->Now() + kListingTimeout;
+      if (channel_->Now() >= *listed_by) return reply;
+    } else if (reply.status.ok() || !IsTransient(reply.status)) {
+      return reply;
+    }
     timer.last_error = reply.status;
     reply.status = WaitBeforePoll(
         timer, 0, "waiting for the metadata shard's leader: " + reply.status.message());

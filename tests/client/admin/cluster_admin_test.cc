@@ -373,6 +373,17 @@ TEST_F(ClusterAdminTest, ANodeThatHasOnlyJustJoinedIsWaitedFor) {
   EXPECT_TRUE(NewAdmin().AddReplica(1, 4).ok());
 }
 
+TEST_F(ClusterAdminTest, NotFoundIsRetriedForAFewSecondsWhileANodeIsUnlisted) {
+  const Status unknown(StatusCode::kNotFound, "no such node or zone");
+  model_.duties[4] = "";
+  EXPECT_EQ(NewAdmin().SetNodeDuty(9, NodeDuty::kDrain).code(), StatusCode::kNotFound);
+  EXPECT_LT(model_.now, MonoTime() + seconds(6));
+  model_.refusals = {unknown, unknown};
+  EXPECT_TRUE(NewAdmin().UpdateSettings({}).ok());
+  model_.refusals = {unknown, unknown};
+  EXPECT_TRUE(NewAdmin().SetNodeDuty(4, NodeDuty::kServe).ok());
+}
+
 TEST_F(ClusterAdminTest, GoesWhereTheErrorSends) {
   model_.rumoured_leader = 3;
   EXPECT_TRUE(NewAdmin().RemoveReplica(1, 2).ok());
