@@ -64,7 +64,8 @@ def test_a_raised_limit_applies_on_every_port_and_after_a_restart(
     shell.run("flotilla put k < large && flotilla get k -o raw | cmp - large")
     assert opened_before("set", "r", value) == b"+OK\r\n"
     assert opened_before("eval", "return #redis.call('get', KEYS[1])", "1", "r") == b":5242880\r\n"
-    shell.run(f"curl -fsS -X PUT --data-binary @large http://{node.http}/v1/keys/h")
+    # HTTP has no sessions, so after an election the caller repeats. curl does not repeat a 413.
+    shell.run(f"curl -fsS --retry 3 -X PUT --data-binary @large http://{node.http}/v1/keys/h")
     refused = shell.run("flotilla cluster settings --max-value-size 1MiB", code=2)
     assert "cannot be lowered" in refused.stderr
 
