@@ -47,6 +47,14 @@ def raise_limits(shell: Shell, nodes: list[Node]) -> None:
         wait_until(functools.partial(accepts_a_large_value, node, key), "the limit is raised", 5)
 
 
+def puts_large_over_http(shell: Shell, node: Node) -> bool:
+    """HTTP has no sessions, so the put may fail if the leader changes. No other error may occur."""
+    body, _, status = shell.run("curl -sS -w '\\n%{http_code}' -X PUT --data-binary @large "
+                                f"http://{node.http}/v1/keys/h").stdout.rpartition("\n")
+    assert status == "200" or json.loads(body)["error"]["reason"] == "LEADERSHIP_LOST", body
+    return status == "200"
+
+
 def test_a_raised_limit_applies_on_every_port_and_after_a_restart(
         make_cluster: MakeCluster, program: pathlib.Path, tmp_path: pathlib.Path) -> None:
     cluster = make_cluster(flags=["--http.keys=true"])
@@ -64,8 +72,7 @@ def test_a_raised_limit_applies_on_every_port_and_after_a_restart(
     shell.run("flotilla put k < large && flotilla get k -o raw | cmp - large")
     assert opened_before("set", "r", value) == b"+OK\r\n"
     assert opened_before("eval", "return #redis.call('get', KEYS[1])", "1", "r") == b":5242880\r\n"
-    # HTTP has no sessions, so after an election the caller repeats. curl does not repeat a 413.
-    shell.run(f"curl -fsS --retry 3 -X PUT --data-binary @large http://{node.http}/v1/keys/h")
+    wait_until(lambda: puts_large_over_http(shell, node), "the put over HTTP succeeds", 20)
     refused = shell.run("flotilla cluster settings --max-value-size 1MiB", code=2)
     assert "cannot be lowered" in refused.stderr
 
