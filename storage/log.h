@@ -62,6 +62,15 @@ struct SnapshotRecord {
   std::string copy_history{};
 };
 
+// Like CompactRecord, and makes the directory named by `generation` the group's state. With none,
+// the group has no tables. Needs cluster version 5.
+struct GenerationRecord {
+  raft::SnapshotMeta meta;
+  Generation generation;
+  std::string engine_note;
+  std::string copy_history;
+};
+
 // Replaces SnapshotRecord::copy_history. Preconditions: as for AppendRecord.
 struct CopyHistoryRecord {
   std::string copy_history;
@@ -78,8 +87,8 @@ struct TombstoneRecord {
 // that it acknowledged. Preconditions: as for AppendRecord.
 struct SuspectRecord {};
 
-using LogRecord = std::variant<AppendRecord, CompactRecord, SnapshotRecord, CopyHistoryRecord,
-                               TombstoneRecord, SuspectRecord>;
+using LogRecord = std::variant<AppendRecord, CompactRecord, SnapshotRecord, GenerationRecord,
+                               CopyHistoryRecord, TombstoneRecord, SuspectRecord>;
 
 // --- What is found at start. --------------------------------------------------------------------
 

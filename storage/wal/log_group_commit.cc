@@ -136,6 +136,12 @@ void GroupCommitLog::Record(ShardId id, SnapshotRecord record, Task durable) {
   Replaced(id, std::move(durable));
 }
 
+void GroupCommitLog::Record(ShardId id, GenerationRecord record, Task durable) {
+  WriteGeneration(id, std::move(record), groups_[id], writer_.queue());
+  superseded_ = true;
+  writer_.AddSynced(std::move(durable), 1);
+}
+
 void GroupCommitLog::Record(ShardId id, CopyHistoryRecord record, Task durable) {
   WriteCopyHistory(id, std::move(record), groups_[id], writer_.queue());
   superseded_ = true;

@@ -53,6 +53,7 @@ class GroupCommitLog : public Log {
   void Record(ShardId id, const AppendRecord& record, Task durable);
   void Record(ShardId id, CompactRecord record, Task durable);
   void Record(ShardId id, SnapshotRecord record, Task durable);
+  void Record(ShardId id, GenerationRecord record, Task durable);
   void Record(ShardId id, CopyHistoryRecord record, Task durable);
   void Record(ShardId id, const TombstoneRecord& record, Task durable);
   void Record(ShardId id, const SuspectRecord& record, Task durable);

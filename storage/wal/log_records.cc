@@ -94,6 +94,14 @@ void WriteCompact(ShardId id, CompactRecord record, LogGroup& group, BatchQueue&
   PutState(ItemKind::kCompact, id, std::move(state), group, queue);
 }
 
+void WriteGeneration(ShardId id, GenerationRecord record, LogGroup& group, BatchQueue& queue) {
+  GroupState state = group.state();
+  state.generation = record.generation;
+  state.copy_history = std::move(record.copy_history);
+  group.SetState(std::move(state), group.state_lsn());
+  WriteCompact(id, {std::move(record.meta), std::move(record.engine_note)}, group, queue);
+}
+
 void WriteSnapshot(ShardId id, SnapshotRecord record, LogGroup& group, BatchQueue& queue) {
   const bool created = record.replica != group.state().replica;
   FLOTILLA_CHECK(!record.replica.is_none());

@@ -18,6 +18,7 @@ namespace flotilla::storage {
 void WriteAppend(ShardId id, const AppendRecord& record, LogGroup& group, BatchQueue& queue);
 void WriteCompact(ShardId id, CompactRecord record, LogGroup& group, BatchQueue& queue);
 void WriteSnapshot(ShardId id, SnapshotRecord record, LogGroup& group, BatchQueue& queue);
+void WriteGeneration(ShardId id, GenerationRecord record, LogGroup& group, BatchQueue& queue);
 void WriteCopyHistory(ShardId id, CopyHistoryRecord record, LogGroup& group, BatchQueue& queue);
 void WriteSuspect(ShardId id, LogGroup& group, BatchQueue& queue);
 void WriteTombstone(ShardId id, const TombstoneRecord& record, LogGroup& group, BatchQueue& queue);

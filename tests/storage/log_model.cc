@@ -38,6 +38,12 @@ void ApplyRecord(ModelGroup& group, const SnapshotRecord& record) {
   group.copy_history = record.copy_history;
 }
 
+void ApplyRecord(ModelGroup& group, const GenerationRecord& record) {
+  ApplyRecord(group, CompactRecord{record.meta, record.engine_note});
+  group.generation = record.generation;
+  group.copy_history = record.copy_history;
+}
+
 void ApplyRecord(ModelGroup& group, const CopyHistoryRecord& record) {
   group.copy_history = record.copy_history;
 }

@@ -69,7 +69,9 @@ std::string LogAudit::WhatChanges(const storage::Item& item, const Group& group)
   expected.hard_state = group.hard_state.value_or(expected.hard_state);
   if (compacts) {
     // A new copy history comes as a compaction that drops nothing.
-    if (written.snapshot == expected.snapshot) expected.copy_history = written.copy_history;
+    if (written.snapshot == expected.snapshot || written.generation != expected.generation)
+      expected.copy_history = written.copy_history;
+    expected.generation = written.generation;
     expected.snapshot = written.snapshot;
     expected.engine_note = written.engine_note;
   }
