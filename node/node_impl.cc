@@ -105,6 +105,7 @@ absl::Status NodeImpl::Open() {
   options_.log.node = options_.node;
   options_.log.incarnation = dir_->identity().incarnation;
   options_.log.index_record = dir_->identity().cluster_version >= kv::kVersionWithIndexRecord;
+  options_.log.restatements = dir_->identity().cluster_version >= kv::kVersionWithRepairInPlace;
   storage::Recovery recovery;
   FLOTILLA_ASSIGN_OR_RETURN(
       log_, storage::Log::Open(

@@ -54,6 +54,7 @@ void NodeImpl::OnClusterVersion(uint32_t version) {
   transport_.SetClusterVersion(version);
   outbox_.SetClusterVersion(version);
   if (version >= kv::kVersionWithIndexRecord) log_->BeginIndexRecords();
+  if (version >= kv::kVersionWithRepairInPlace) log_->BeginRestatements();
   if (version >= kv::kVersionWithRememberedPeers) rollback_->Begin(log_->Status().durable_lsn);
   metrics_.cluster_version.Set(version);
 }

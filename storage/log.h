@@ -87,10 +87,24 @@ struct TombstoneRecord {
 // that it acknowledged. Preconditions: as for AppendRecord.
 struct SuspectRecord {};
 
+// Stores entries again in their places, and keeps all others. This repairs lost entries (see
+// RecoveredGroup) and unreadable ones. An entry is ignored unless the log has one of the same
+// index, term and kind. All are ignored without LogOptions::restatements.
+struct RestoreRecord {
+  std::vector<raft::Entry> entries;
+};
+
 using LogRecord = std::variant<AppendRecord, CompactRecord, SnapshotRecord, GenerationRecord,
-                               CopyHistoryRecord, TombstoneRecord, SuspectRecord>;
+                               CopyHistoryRecord, TombstoneRecord, SuspectRecord, RestoreRecord>;
 
 // --- What is found at start. --------------------------------------------------------------------
+
+struct IndexRange {
+  LogIndex first;
+  LogIndex last;
+
+  friend bool operator==(const IndexRange&, const IndexRange&) = default;
+};
 
 struct RecoveredGroup {
   ShardId group;
@@ -108,6 +122,9 @@ struct RecoveredGroup {
   // its only record was lost.
   bool suspect = false;
   std::string copy_history{};
+  // The entries whose commands are lost, in ascending order. They are in `entries` like any other
+  // command. Each range lies within one term. Empty for a suspect group.
+  std::vector<IndexRange> lost{};
 };
 
 // A group may have both a tombstone and a newer replica with a higher id.
@@ -118,7 +135,7 @@ struct RecoveredTombstone {
 
 // What the log holds in memory about a group that has a replica here.
 struct RecalledGroup {
-  RecoveredGroup group;  // without entries
+  RecoveredGroup group;  // without `entries`, but with `lost`
   LogIndex last_index;   // the entries begin after group.snapshot
   uint64_t entry_bytes;  // the size of all entries
 };
@@ -153,6 +170,9 @@ struct LogOptions {
   Duration round_spacing = Duration(0);
   // Whether the log writes index records from the start, which needs cluster version 2.
   bool index_record = true;
+  // Whether each batch restates what the one before it has changed, so that damage costs commands
+  // and not replicas (decision 56). It needs cluster version 5.
+  bool restatements = false;
 };
 
 struct LogStatus {
@@ -198,18 +218,20 @@ class Log {
 
   using ReadDone = absl::AnyInvocable<void(absl::StatusOr<std::vector<raft::Entry>>)>;
   // Reads a group's entries [first, last]. It returns at least one entry, and stops at max_bytes or
-  // at the first entry that is not yet durable. `done` runs on the home executor, never within this
-  // call. kNotFound: `first` is not in the log, or entries were overwritten meanwhile. kDataLoss:
-  // acknowledged entries are unreadable, and the replica must stop.
+  // before the first entry that is lost or not yet durable. `done` runs on the home executor, never
+  // within this call. kNotFound: `first` is not in the log, or entries were overwritten meanwhile.
+  // kDataLoss: `first` is lost, or one of the entries is unreadable.
   virtual void ReadEntries(ShardId group, LogIndex first, LogIndex last, size_t max_bytes,
                            ReadDone done) = 0;
-  // Like ReadEntries, but blocks and has no limit. Call it at start-up, before the first Enqueue.
+  // Like ReadEntries, but blocks and has no size limit. Call it before the first Enqueue.
   virtual absl::StatusOr<std::vector<raft::Entry>> LoadEntries(ShardId group, LogIndex first,
                                                                LogIndex last) = 0;
 
   // What a restart would recover once all queued records are durable; nullopt if the group has no
   // replica here.
   virtual std::optional<RecalledGroup> Recall(ShardId group) const = 0;
+  // The same with the entries, which takes time in proportion to their number but no I/O.
+  virtual std::optional<RecoveredGroup> Outline(ShardId group) const = 0;
 
   // The groups with live records in a segment that is damaged or beyond the budget, worst first.
   virtual std::vector<ShardId> GroupsPinningOldest() const = 0;
@@ -220,11 +242,13 @@ class Log {
   // Writes the group's live records again as one atomic record, so that old segments can be freed.
   // It holds the entries in memory meanwhile, so use it for groups with few of them. `durable` also
   // runs if there was nothing to rewrite, or if the entries were too large or unreadable. In the
-  // latter cases the group still pins its segments.
+  // latter cases the group still pins its segments. Lost entries are carried along as lost.
   virtual void Rewrite(ShardId group, Task durable) = 0;
 
   // Sets LogOptions::index_record.
   virtual void BeginIndexRecords() = 0;
+  // Sets LogOptions::restatements, and restates all groups.
+  virtual void BeginRestatements() = 0;
 
   // Writes the queued records and a final marker, then runs `done`. Later records are ignored.
   // Records that a full disk has no room for stay unacknowledged.

@@ -45,7 +45,8 @@ storage::LogOptions StoppedDir::LogOptions() const {
           .node = data_->identity().node,
           .incarnation = data_->identity().incarnation,
           .segment_bytes = kSegmentBytes,
-          .index_record = data_->identity().cluster_version >= kv::kVersionWithIndexRecord};
+          .index_record = data_->identity().cluster_version >= kv::kVersionWithIndexRecord,
+          .restatements = data_->identity().cluster_version >= kv::kVersionWithRepairInPlace};
 }
 
 const storage::RecoveredGroup* StoppedDir::Find(ShardId shard) const {

@@ -8,16 +8,17 @@
 namespace flotilla::storage {
 
 BatchQueue::BatchQueue(uint64_t max_batch_bytes, Lsn next, uint64_t lifecycle_items,
-                       uint64_t groups)
+                       uint64_t groups, Opened opened)
     : max_batch_bytes_(max_batch_bytes),
       next_lsn_(next),
       lifecycle_items_(lifecycle_items),
-      groups_(groups) {}
+      groups_(groups),
+      opened_(std::move(opened)) {}
 
 PendingBatch& BatchQueue::Open() {
   if (!batches_.empty()) {
     PendingBatch& newest = batches_.back();
-    if (newest.bytes.size() < max_batch_bytes_) return newest;
+    if (newest.bytes.size() < max_batch_bytes_ || !newest.has_records) return newest;
     newest.must_write = true;
   }
   PendingBatch& batch = batches_.emplace_back();
@@ -28,10 +29,13 @@ PendingBatch& BatchQueue::Open() {
   batch.bytes = std::exchange(spare_bytes_, {});
   batch.bytes.assign(kBatchHeaderBytes, '\0');
   batch.callbacks = std::exchange(spare_callbacks_, {});
+  opened_(groups_of_newest_);
+  groups_of_newest_.clear();
   return batch;
 }
 
-void BatchQueue::CountItem(bool is_lifecycle, bool is_first) {
+void BatchQueue::CountRecord(ShardId group, bool is_lifecycle, bool is_first) {
+  groups_of_newest_.push_back(group);
   ++batches_.back().item_count;
   batches_.back().has_records = true;
   if (is_lifecycle) ++lifecycle_items_;

@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "absl/functional/any_invocable.h"
 #include "base/executor.h"
 #include "base/ids.h"
 
@@ -19,7 +20,7 @@ struct PendingBatch {
   Lsn lsn;
   std::string bytes;  // room for the header, then items
   uint32_t item_count = 0;
-  // It has more than an index record: a later batch must vouch for it.
+  // It has an item that changes a group: a later batch must vouch for it.
   bool has_records = false;
   // The stream's totals before this batch; see BatchHeader.
   uint64_t lifecycle_items = 0;
@@ -33,14 +34,21 @@ struct PendingBatch {
 
 class BatchQueue {
  public:
-  // Batches are closed once they have `max_batch_bytes`. `next` is the first batch's LSN.
-  BatchQueue(uint64_t max_batch_bytes, Lsn next, uint64_t lifecycle_items, uint64_t groups);
+  // Called for each new batch, with the group of each record in the previous one. It may add items
+  // to back().
+  using Opened = absl::AnyInvocable<void(std::vector<ShardId>& previous)>;
+
+  // Batches are closed once they have a record and `max_batch_bytes`. `next` is the first batch's
+  // LSN.
+  BatchQueue(uint64_t max_batch_bytes, Lsn next, uint64_t lifecycle_items, uint64_t groups,
+             Opened opened);
 
   // The batch to add to: the newest, or a new one when there is none or it is full.
   PendingBatch& Open();
-  // Call after adding an item to the batch that Open returned. `is_first`: it is its group's first.
-  void CountItem(bool is_lifecycle, bool is_first);
-  void CountIndexRecord() { ++batches_.back().item_count; }
+  // Call after adding a record to the batch that Open returned. `is_first`: its group's first.
+  void CountRecord(ShardId group, bool is_lifecycle, bool is_first);
+  // The same for an item that is no record (see IsRecord).
+  void CountOtherItem() { ++batches_.back().item_count; }
 
   bool empty() const { return batches_.empty(); }
   size_t size() const { return batches_.size(); }
@@ -60,6 +68,8 @@ class BatchQueue {
   Lsn next_lsn_;
   uint64_t lifecycle_items_;
   uint64_t groups_;
+  Opened opened_;
+  std::vector<ShardId> groups_of_newest_;
   std::string spare_bytes_;
   std::vector<Task> spare_callbacks_;
 };

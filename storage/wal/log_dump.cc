@@ -148,14 +148,40 @@ class LogDump {
       line.Add("members", state.snapshot.configuration.AllMembers().size());
       line.Add("note_bytes", state.engine_note.size());
     }
-    if (item.header.kind == ItemKind::kIndexRecord) line.Add("groups", item.index_record.size());
-    line.Add("entries", item.entries.size());
+    if (item.outline.has_value()) {
+      line.Add("suspect", item.outline->suspect ? 1u : 0u);
+      line.Add("last_index", item.outline->last_index);
+    }
+    const bool is_restatement = item.header.kind == ItemKind::kRestatement;
+    if (!IsRecord(item.header.kind) && !is_restatement) {
+      line.Add("groups", item.index_record.size());
+    }
+    // A restatement adds no entries to the log.
+    line.Add("entries", is_restatement ? 0 : item.entries.size());
     Print(std::move(line));
+    if (item.outline.has_value()) DumpTerms(*item.outline);
+    if (item.header.kind == ItemKind::kSummary) DumpPositions(item.index_record);
     for (const EntryFrame& entry : item.entries) {
-      Line entry_line(format_, 3, "entry");
+      Line entry_line(format_, 3, is_restatement ? "restated_entry" : "entry");
       entry_line.Add("index", entry.index).Add("term", entry.term);
       entry_line.Add("kind", KindName(entry.kind)).Add("payload_bytes", entry.payload.size());
       Print(std::move(entry_line));
+    }
+  }
+
+  void DumpTerms(const EntryOutline& outline) {
+    for (const TermStart& start : outline.terms) {
+      Line line(format_, 3, "term");
+      Print(std::move(line.Add("term", start.term).Add("first_index", start.first)));
+    }
+  }
+
+  void DumpPositions(const std::vector<IndexLine>& positions) {
+    for (const IndexLine& position : positions) {
+      Line line(format_, 3, "position");
+      line.Add("group", position.group).Add("sequence", position.sequence);
+      line.Add("plain_items", position.tail->items).Add("last_index", position.tail->last_index);
+      Print(std::move(line.Add("commit", position.tail->commit)));
     }
   }
 

@@ -10,8 +10,29 @@ namespace flotilla::storage {
 namespace {
 
 // Whether the entry at this place follows the run without anything in between.
-bool Continues(const EntryRun& run, const SegmentMap::Place& place, uint64_t offset) {
-  return run.segment == place.segment && run.offset + run.bytes == offset;
+bool Continues(const EntryRun& run, LogIndex index, SegmentNumber segment, uint64_t offset) {
+  return run.first + run.count == index && run.segment == segment &&
+         run.offset + run.bytes == offset;
+}
+
+absl::Status AddToRuns(const LogGroup& group, LogIndex index, SegmentMap& segments,
+                       const std::string& dir, std::vector<EntryRun>& runs) {
+  const EntryLocation& location = group.At(index);
+  const auto place = segments.Find(location.lsn);
+  if (!place.has_value()) {
+    return absl::DataLossError("batch " + ToString(location.lsn) + " is lost");
+  }
+  const uint64_t offset = place->offset + location.offset;
+  if (runs.empty() || !Continues(runs.back(), index, place->segment, offset)) {
+    runs.push_back({.segment = place->segment,
+                    .path = JoinPath(dir, SegmentFileName(place->segment)),
+                    .file = segments.Get(place->segment).read_file,
+                    .offset = offset,
+                    .first = index});
+  }
+  runs.back().bytes += location.bytes;
+  ++runs.back().count;
+  return absl::OkStatus();
 }
 
 absl::Status ReadRun(Disk& disk, ShardId id, EntryRun& run, std::vector<raft::Entry>& entries) {
@@ -42,26 +63,27 @@ absl::StatusOr<std::vector<EntryRun>> PlanReads(const LogGroup& group, SegmentMa
   for (LogIndex index = first; index <= last; ++index) {
     if (index < group.first_index() || index > group.last_index()) break;
     const EntryLocation& location = group.At(index);
+    if (group.IsLost(index)) {
+      if (index == first) return absl::DataLossError("entry " + ToString(index) + " is lost");
+      break;
+    }
     if (location.lsn > durable_lsn) break;
     if (bytes > 0 && bytes + location.bytes > max_bytes) break;
     bytes += location.bytes;
-    const auto place = segments.Find(location.lsn);
-    if (!place.has_value()) {
-      return absl::DataLossError("batch " + ToString(location.lsn) + " is lost");
-    }
-    const uint64_t offset = place->offset + location.offset;
-    if (runs.empty() || !Continues(runs.back(), *place, offset)) {
-      runs.push_back({.segment = place->segment,
-                      .path = JoinPath(dir, SegmentFileName(place->segment)),
-                      .file = segments.Get(place->segment).read_file,
-                      .offset = offset,
-                      .first = index});
-    }
-    runs.back().bytes += location.bytes;
-    ++runs.back().count;
+    FLOTILLA_RETURN_IF_ERROR(AddToRuns(group, index, segments, dir, runs));
   }
   if (runs.empty()) {
     return absl::NotFoundError("entry " + ToString(first) + " is not in the log");
+  }
+  return runs;
+}
+
+absl::StatusOr<std::vector<EntryRun>> PlanRewrite(const LogGroup& group, SegmentMap& segments,
+                                                  const std::string& dir, Lsn durable_lsn) {
+  std::vector<EntryRun> runs;
+  for (LogIndex index = group.first_index(); index <= group.last_index(); ++index) {
+    if (group.IsLost(index) || group.At(index).lsn > durable_lsn) continue;
+    FLOTILLA_RETURN_IF_ERROR(AddToRuns(group, index, segments, dir, runs));
   }
   return runs;
 }

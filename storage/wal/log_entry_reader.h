@@ -29,11 +29,15 @@ struct EntryRun {
 };
 
 // Finds [first, last] of a group, stopping after `max_bytes` of entries but not before one entry,
-// and before entries that are not durable. kNotFound when `first` is not there; kDataLoss when its
-// batch was lost.
+// and before entries that are lost or not durable. kNotFound when `first` is not there; kDataLoss
+// when it is lost.
 absl::StatusOr<std::vector<EntryRun>> PlanReads(const LogGroup& group, SegmentMap& segments,
                                                 const std::string& dir, LogIndex first,
                                                 LogIndex last, uint64_t max_bytes, Lsn durable_lsn);
+
+// Finds all entries of a group but those that are lost or not durable.
+absl::StatusOr<std::vector<EntryRun>> PlanRewrite(const LogGroup& group, SegmentMap& segments,
+                                                  const std::string& dir, Lsn durable_lsn);
 
 // Reads the runs and checks every entry: kDataLoss when one is damaged or is not the one that the
 // index promised. One file at a time is open; the last one stays so, in `runs`.

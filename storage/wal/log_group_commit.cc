@@ -30,6 +30,10 @@ void LogRecovery(const RecoveredLog& log, Logger& logger) {
     logger.Error("log_unreadable", {{"bytes", log.unreadable_blocks * kLogBlockBytes}});
   }
   for (const RecoveredGroup& group : log.recovery.groups) {
+    for (const IndexRange& range : group.lost) {
+      logger.Error("log_entries_lost",
+                   {{"group", group.group}, {"first", range.first}, {"last", range.last}});
+    }
     if (!group.suspect) continue;
     logger.Error("log_group_suspect", {{"group", group.group}, {"replica", group.replica}});
   }
@@ -68,10 +72,12 @@ GroupCommitLog::GroupCommitLog(const LogOptions& options, Disk& disk, Clock& clo
               {.first_needed = [this] { return FirstNeeded(); },
                .releasable_bytes = [this] { return ReleasableBytes(); },
                .marker = [this] { OnMarker(); },
+               .opened = [this](std::vector<ShardId>& previous) { OnOpened(previous); },
                .durable = [this] { OnDurable(); },
                .fatal = std::move(on_fatal)}),
       read_sequence_(sequences.NewSequence(SequenceSource::Use::kRead, home)) {
   writer_.pool().Distrust(last_damaged_);
+  if (options.restatements) GroupCommitLog::BeginRestatements();
   // A suspicion must outlive the damaged segment that caused it, and so must a tombstone that was
   // lost there. It rides along with the first batch, which can release that segment at the
   // earliest.
@@ -89,7 +95,30 @@ GroupCommitLog::GroupCommitLog(const LogOptions& options, Disk& disk, Clock& clo
 void GroupCommitLog::Enqueue(ShardId group, LogRecord record, Task durable) {
   if (writer_.stopped()) return;
   if (!groups_.empty() && writer_.queue().Open().lsn >= next_index_record_) TakeIndexRecord();
+  // A new batch restates groups, so it must begin before the record changes one.
+  writer_.queue().Open();
   std::visit([&](auto& r) { Record(group, std::move(r), std::move(durable)); }, record);
+}
+
+// Earlier items may never have been restated, and recovery needs one restatement of each group to
+// build on. Two batches get them, so that either may be lost.
+void GroupCommitLog::BeginRestatements() {
+  if (std::exchange(writes_restatements_, true) || groups_.empty()) return;
+  for (auto& [id, group] : groups_) group.EndPlainItems();
+  batches_restating_all_ = 2;
+  writer_.RequestMarker();
+}
+
+void GroupCommitLog::OnOpened(std::vector<ShardId>& previous) {
+  if (!writes_restatements_) return;
+  if (batches_restating_all_ > 0) {
+    --batches_restating_all_;
+    for (auto& [id, group] : groups_) {
+      group.RequestRestatement();
+      previous.push_back(id);
+    }
+  }
+  WriteSummary(previous, groups_, writer_.queue());
 }
 
 // A marker takes a whole block anyway, so an index record of few groups is free.
@@ -107,7 +136,7 @@ void GroupCommitLog::WantIndexRecord() {
 void GroupCommitLog::TakeIndexRecord() {
   FLOTILLA_LIMIT(uint64_t, kBatchesBetween, 256, 1);
   if (!writes_index_records_) return;
-  WriteIndexRecord(groups_, writer_.queue());
+  WriteIndexRecord(groups_, writes_restatements_, writer_.queue());
   next_index_record_ = writer_.queue().back().lsn + kBatchesBetween + groups_.size() / 16;
 }
 
@@ -127,8 +156,7 @@ void GroupCommitLog::Record(ShardId id, const AppendRecord& record, Task durable
 
 void GroupCommitLog::Record(ShardId id, CompactRecord record, Task durable) {
   WriteCompact(id, std::move(record), groups_[id], writer_.queue());
-  superseded_ = true;
-  writer_.AddSynced(std::move(durable), 1);
+  Compacted(id, std::move(durable));
 }
 
 void GroupCommitLog::Record(ShardId id, SnapshotRecord record, Task durable) {
@@ -138,14 +166,12 @@ void GroupCommitLog::Record(ShardId id, SnapshotRecord record, Task durable) {
 
 void GroupCommitLog::Record(ShardId id, GenerationRecord record, Task durable) {
   WriteGeneration(id, std::move(record), groups_[id], writer_.queue());
-  superseded_ = true;
-  writer_.AddSynced(std::move(durable), 1);
+  Compacted(id, std::move(durable));
 }
 
 void GroupCommitLog::Record(ShardId id, CopyHistoryRecord record, Task durable) {
   WriteCopyHistory(id, std::move(record), groups_[id], writer_.queue());
-  superseded_ = true;
-  writer_.AddSynced(std::move(durable), 1);
+  Compacted(id, std::move(durable));
 }
 
 void GroupCommitLog::Record(ShardId id, const TombstoneRecord& record, Task durable) {
@@ -156,6 +182,29 @@ void GroupCommitLog::Record(ShardId id, const TombstoneRecord& record, Task dura
 void GroupCommitLog::Record(ShardId id, const SuspectRecord& /*record*/, Task durable) {
   WriteSuspect(id, groups_[id], writer_.queue());
   Replaced(id, std::move(durable));
+}
+
+void GroupCommitLog::Record(ShardId id, RestoreRecord record, Task durable) {
+  const auto found = groups_.find(id);
+  std::vector<raft::Entry>& entries = record.entries;
+  std::erase_if(entries, [&](const raft::Entry& entry) {
+    return !writes_restatements_ || found == groups_.end() || !found->second.Holds(entry);
+  });
+  if (entries.empty()) return writer_.AddUnsynced(std::move(durable));
+  std::ranges::sort(entries, {}, &raft::Entry::index);
+  entries.erase(std::ranges::unique(entries, {}, &raft::Entry::index).begin(), entries.end());
+  WriteRestore(id, entries, found->second, writer_.queue());
+  rewrites_.OnRestore(id, entries);
+  superseded_ = true;
+  writer_.AddSynced(std::move(durable), entries.size());
+}
+
+void GroupCommitLog::Compacted(ShardId id, Task durable) {
+  // This batch may release the segments with all earlier restatements, and a crash may prevent the
+  // next one. Recovery would then be unable to tell the terms of lost entries.
+  if (writes_restatements_) WriteRestatement(id, groups_.at(id), writer_.queue());
+  superseded_ = true;
+  writer_.AddSynced(std::move(durable), 1);
 }
 
 void GroupCommitLog::Replaced(ShardId id, Task durable) {
@@ -254,6 +303,12 @@ std::optional<RecalledGroup> GroupCommitLog::Recall(ShardId group) const {
                        .entry_bytes = log.entry_bytes()};
 }
 
+std::optional<RecoveredGroup> GroupCommitLog::Outline(ShardId group) const {
+  const auto found = groups_.find(group);
+  if (found == groups_.end() || !found->second.alive()) return std::nullopt;
+  return ToRecoveredWithEntries(group, found->second);
+}
+
 void GroupCommitLog::StartRead(ShardId id, std::vector<EntryRun> runs, ReadDone done) {
   for (const EntryRun& run : runs) ++segments_.Get(run.segment).readers;
   auto read = std::make_shared<Read>();
@@ -310,7 +365,7 @@ void GroupCommitLog::Rewrite(ShardId group, Task durable) {
   if (writer_.stopped()) return;
   if (found == groups_.end()) return writer_.AddUnsynced(std::move(durable));
   const LogGroup& log = found->second;
-  const Lsn last_entry = log.has_entries() ? log.At(log.last_index()).lsn : Lsn();
+  const Lsn last_entry = log.has_entries() ? log.newest_entry_lsn() : Lsn();
   rewrites_.Begin(group, last_entry, std::move(durable));
   StartReadyRewrites();
   Submit();
@@ -323,12 +378,11 @@ void GroupCommitLog::StartReadyRewrites() {
       FinishRewrite(rewrite, absl::FailedPreconditionError("the group is to be compacted first"));
       continue;
     }
-    auto runs = Plan(rewrite.group, log.first_index(), log.last_index(), UINT64_MAX);
-    // No entries need to be read from disk.
-    if (absl::IsNotFound(runs.status())) {
-      FinishRewrite(rewrite, std::vector<raft::Entry>());
-    } else if (!runs.ok()) {
+    auto runs = PlanRewrite(log, segments_, options_.dir, writer_.durable_lsn());
+    if (!runs.ok()) {
       FinishRewrite(rewrite, runs.status());
+    } else if (runs->empty()) {
+      FinishRewrite(rewrite, std::vector<raft::Entry>());
     } else {
       StartRead(rewrite.group, *std::move(runs),
                 [this, rewrite](auto read) { FinishRewrite(rewrite, std::move(read)); });

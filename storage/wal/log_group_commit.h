@@ -31,6 +31,7 @@ class GroupCommitLog : public Log {
   absl::StatusOr<std::vector<raft::Entry>> LoadEntries(ShardId group, LogIndex first,
                                                        LogIndex last) override;
   std::optional<RecalledGroup> Recall(ShardId group) const override;
+  std::optional<RecoveredGroup> Outline(ShardId group) const override;
   std::vector<ShardId> GroupsPinningOldest() const override {
     return GroupsPinningBeyond(options_.budget_bytes);
   }
@@ -38,6 +39,7 @@ class GroupCommitLog : public Log {
   uint64_t BytesBefore(ShardId group) const override;
   void Rewrite(ShardId group, Task durable) override;
   void BeginIndexRecords() override { writes_index_records_ = true; }
+  void BeginRestatements() override;
   void Close(Task done) override { writer_.Close(std::move(done)); }
   LogStatus Status() const override;
 
@@ -57,11 +59,15 @@ class GroupCommitLog : public Log {
   void Record(ShardId id, CopyHistoryRecord record, Task durable);
   void Record(ShardId id, const TombstoneRecord& record, Task durable);
   void Record(ShardId id, const SuspectRecord& record, Task durable);
+  void Record(ShardId id, RestoreRecord record, Task durable);
+  // After a record that replaces the group's state and keeps entries.
+  void Compacted(ShardId id, Task durable);
   // After a record that replaces everything of the group.
   void Replaced(ShardId id, Task durable);
 
   void OnDurable();
   void OnMarker();
+  void OnOpened(std::vector<ShardId>& previous);
   void WantIndexRecord();
   void TakeIndexRecord();
   SegmentNumber FirstNeeded();
@@ -91,6 +97,9 @@ class GroupCommitLog : public Log {
   Rewrites rewrites_;
   std::map<ShardId, FailedRewrites> failed_rewrites_;
   bool writes_index_records_ = options_.index_record;
+  bool writes_restatements_ = false;
+  // This many of the next batches restate all groups.
+  int batches_restating_all_ = 0;
   // A batch from here on is to hold an index record.
   Lsn next_index_record_{1};
   // Something was superseded since the oldest needed segment was last computed.

@@ -13,6 +13,7 @@ namespace flotilla::storage {
 namespace {
 
 constexpr uint8_t kItemHasCopyHistory = 0x80;
+constexpr uint8_t kItemHasOutline = 0x40;
 // The length field counts the bytes that follow it.
 constexpr size_t kLengthOffset = 2;
 constexpr size_t kLengthEnd = kLengthOffset + 4;
@@ -45,13 +46,32 @@ absl::StatusOr<GroupState> TakeGroupState(Decoder& in, bool has_copy_history) {
   return state;
 }
 
-void TakeIndexRecord(Decoder& in, std::vector<IndexLine>& index_record) {
+absl::StatusOr<EntryOutline> TakeOutline(Decoder& in, LogIndex snapshot) {
+  EntryOutline outline;
+  outline.suspect = in.Fixed8() != 0;
+  outline.discarded_at = in.Varint();
+  outline.last_index = snapshot;
+  for (uint64_t left = in.Varint(); left > 0 && in.ok(); --left) {
+    outline.terms.push_back({.first = outline.last_index.next(), .term = Term(in.Varint())});
+    const uint64_t entries = in.Varint();
+    if (entries == 0 || entries >= UINT64_MAX - outline.last_index.value()) {
+      return absl::DataLossError("outline has an impossible number of entries");
+    }
+    outline.last_index = outline.last_index + entries;
+  }
+  return outline;
+}
+
+void TakeIndexRecord(Decoder& in, bool has_tails, std::vector<IndexLine>& index_record) {
   for (uint64_t left = in.Varint(); left > 0 && in.ok(); --left) {
     IndexLine& line = index_record.emplace_back();
     line.group = ShardId(in.Varint());
     line.sequence = in.Varint();
     line.replica = ReplicaId(in.Varint());
     line.lowest_allowed = ReplicaId(in.Varint());
+    if (!has_tails) continue;
+    line.tail = PlainTail{
+        .items = in.Varint(), .last_index = LogIndex(in.Varint()), .commit = LogIndex(in.Varint())};
   }
 }
 
@@ -64,6 +84,30 @@ absl::Status TakeEntries(std::string_view batch, ShardId group, Decoder& in,
     FLOTILLA_ASSIGN_OR_RETURN(EntryFrame frame, DecodeEntryFrame(group, in));
     frame.offset = static_cast<uint32_t>(at);
     entries.push_back(frame);
+  }
+  return absl::OkStatus();
+}
+
+bool HasEntries(ItemKind kind) {
+  return kind == ItemKind::kAppend || kind == ItemKind::kRewrite ||
+         kind == ItemKind::kRestatement || kind == ItemKind::kRestore;
+}
+
+absl::Status TakeKindAndFlags(uint8_t kind, uint8_t flags, ItemHeader& header) {
+  if (kind < static_cast<uint8_t>(ItemKind::kAppend) ||
+      kind > static_cast<uint8_t>(ItemKind::kSummary)) {
+    return absl::UnimplementedError("log item is of unknown kind " + std::to_string(kind));
+  }
+  header.kind = static_cast<ItemKind>(kind);
+  header.has_copy_history = (flags & kItemHasCopyHistory) != 0;
+  header.has_outline = (flags & kItemHasOutline) != 0;
+  const bool needs_outline =
+      header.kind == ItemKind::kRestatement || header.kind == ItemKind::kSummary;
+  const bool may_have_outline = !IsRecord(header.kind) || header.kind == ItemKind::kRewrite;
+  const int known = (HasGroupState(header.kind) ? kItemHasCopyHistory : 0) |
+                    (may_have_outline ? kItemHasOutline : 0);
+  if ((flags & ~known) != 0 || (needs_outline && !header.has_outline)) {
+    return absl::UnimplementedError("log item has unknown flags " + std::to_string(flags));
   }
   return absl::OkStatus();
 }
@@ -88,17 +132,33 @@ std::string_view ItemKindName(ItemKind kind) {
       return "suspect";
     case ItemKind::kIndexRecord:
       return "census";
+    case ItemKind::kRestatement:
+      return "restatement";
+    case ItemKind::kRestore:
+      return "restore";
+    case ItemKind::kSummary:
+      return "summary";
   }
   return "unknown";
 }
 
+bool IsRecord(ItemKind kind) {
+  return kind != ItemKind::kIndexRecord && kind != ItemKind::kRestatement &&
+         kind != ItemKind::kSummary;
+}
+
 bool ReplacesEverything(ItemKind kind) {
-  return kind != ItemKind::kAppend && kind != ItemKind::kCompact && kind != ItemKind::kIndexRecord;
+  return kind == ItemKind::kSnapshot || kind == ItemKind::kReplicaCreated ||
+         kind == ItemKind::kTombstone || kind == ItemKind::kRewrite || kind == ItemKind::kSuspect;
+}
+
+bool DiscardsEntries(ItemKind kind) {
+  return ReplacesEverything(kind) && kind != ItemKind::kRewrite;
 }
 
 bool HasGroupState(ItemKind kind) {
-  return kind != ItemKind::kAppend && kind != ItemKind::kTombstone &&
-         kind != ItemKind::kIndexRecord;
+  return kind == ItemKind::kCompact || kind == ItemKind::kRestatement ||
+         (ReplacesEverything(kind) && kind != ItemKind::kTombstone);
 }
 
 bool IsLifecycle(ItemKind kind) {
@@ -108,7 +168,8 @@ bool IsLifecycle(ItemKind kind) {
 size_t BeginItem(const ItemHeader& header, std::string& batch) {
   const size_t began = batch.size();
   PutFixed8(batch, static_cast<uint8_t>(header.kind));
-  PutFixed8(batch, header.has_copy_history ? kItemHasCopyHistory : 0);
+  PutFixed8(batch, static_cast<uint8_t>((header.has_copy_history ? kItemHasCopyHistory : 0) |
+                                        (header.has_outline ? kItemHasOutline : 0)));
   PutFixed32(batch, 0);  // the length's place
   PutVarint(batch, header.group.value());
   PutVarint(batch, header.sequence);
@@ -140,11 +201,27 @@ void PutGroupState(const GroupState& state, std::string& batch) {
   if (!state.copy_history.empty()) PutString(batch, state.copy_history);
 }
 
+void PutOutline(const EntryOutline& outline, std::string& batch) {
+  const std::vector<TermStart>& terms = outline.terms;
+  PutFixed8(batch, outline.suspect ? 1 : 0);
+  PutVarint(batch, outline.discarded_at);
+  PutVarint(batch, terms.size());
+  for (size_t i = 0; i < terms.size(); ++i) {
+    const LogIndex end = i + 1 < terms.size() ? terms[i + 1].first : outline.last_index.next();
+    PutVarint(batch, terms[i].term.value());
+    PutVarint(batch, end - terms[i].first);
+  }
+}
+
 void PutIndexLine(const IndexLine& line, std::string& batch) {
   PutVarint(batch, line.group.value());
   PutVarint(batch, line.sequence);
   PutVarint(batch, line.replica.value());
   PutVarint(batch, line.lowest_allowed.value());
+  if (!line.tail.has_value()) return;
+  PutVarint(batch, line.tail->items);
+  PutVarint(batch, line.tail->last_index.value());
+  PutVarint(batch, line.tail->commit.value());
 }
 
 uint32_t PutEntryFrame(ShardId group, const raft::Entry& entry, std::string& batch) {
@@ -194,15 +271,7 @@ absl::StatusOr<Item> DecodeItem(std::string_view batch, Decoder& in) {
   const uint8_t flags = in.Fixed8();
   Decoder body(in.Raw(in.Fixed32()));
   if (!in.ok()) return absl::DataLossError("item is cut short");
-  if (kind < static_cast<uint8_t>(ItemKind::kAppend) ||
-      kind > static_cast<uint8_t>(ItemKind::kIndexRecord)) {
-    return absl::UnimplementedError("log item is of unknown kind " + std::to_string(kind));
-  }
-  item.header.kind = static_cast<ItemKind>(kind);
-  item.header.has_copy_history = flags == kItemHasCopyHistory && HasGroupState(item.header.kind);
-  if (flags != 0 && !item.header.has_copy_history) {
-    return absl::UnimplementedError("log item has unknown flags " + std::to_string(flags));
-  }
+  FLOTILLA_RETURN_IF_ERROR(TakeKindAndFlags(kind, flags, item.header));
   item.header.group = ShardId(body.Varint());
   item.header.sequence = body.Varint();
   item.header.replica = ReplicaId(body.Varint());
@@ -211,12 +280,15 @@ absl::StatusOr<Item> DecodeItem(std::string_view batch, Decoder& in) {
     item.hard_state = TakeHardState(body);
   } else if (item.header.kind == ItemKind::kTombstone) {
     item.lowest_allowed = ReplicaId(body.Varint());
-  } else if (item.header.kind == ItemKind::kIndexRecord) {
-    TakeIndexRecord(body, item.index_record);
-  } else {
+  } else if (HasGroupState(item.header.kind)) {
     FLOTILLA_ASSIGN_OR_RETURN(item.state, TakeGroupState(body, item.header.has_copy_history));
+    if (item.header.has_outline) {
+      FLOTILLA_ASSIGN_OR_RETURN(item.outline, TakeOutline(body, item.state->snapshot.index));
+    }
+  } else if (!IsRecord(item.header.kind)) {
+    TakeIndexRecord(body, item.header.has_outline, item.index_record);
   }
-  if (item.header.kind == ItemKind::kAppend || item.header.kind == ItemKind::kRewrite) {
+  if (HasEntries(item.header.kind)) {
     FLOTILLA_RETURN_IF_ERROR(TakeEntries(batch, item.header.group, body, item.entries));
   }
   FLOTILLA_RETURN_IF_ERROR(body.Finish("log item"));

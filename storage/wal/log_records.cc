@@ -11,22 +11,32 @@ namespace flotilla::storage {
 
 namespace {
 
+enum class Plain : bool { kNo, kYes };
+
 // An item in the making; done when it goes out of scope.
 class ItemInBatch {
  public:
-  ItemInBatch(ItemKind kind, ShardId id, LogGroup& group, BatchQueue& queue)
-      : kind_(kind), is_first_(group.sequence() == 0), queue_(queue), batch_(queue.Open()) {
+  ItemInBatch(ItemKind kind, ShardId id, LogGroup& group, BatchQueue& queue,
+              Plain plain = Plain::kNo, bool has_outline = false)
+      : kind_(kind),
+        id_(id),
+        is_first_(group.sequence() == 0),
+        queue_(queue),
+        batch_(queue.Open()) {
     began_ =
         BeginItem({.kind = kind,
                    .group = id,
                    .sequence = group.NextSequence(),
                    .replica = group.state().replica,
-                   .has_copy_history = HasGroupState(kind) && !group.state().copy_history.empty()},
+                   .has_copy_history = HasGroupState(kind) && !group.state().copy_history.empty(),
+                   .has_outline = has_outline},
                   batch_.bytes);
+    if (plain == Plain::kNo) group.EndPlainItems();
+    if (DiscardsEntries(kind)) group.set_discarded_at(group.sequence());
   }
   ~ItemInBatch() {
     EndItem(began_, batch_.bytes);
-    queue_.CountItem(IsLifecycle(kind_), is_first_);
+    queue_.CountRecord(id_, IsLifecycle(kind_), is_first_);
   }
   ItemInBatch(const ItemInBatch&) = delete;
   ItemInBatch& operator=(const ItemInBatch&) = delete;
@@ -36,6 +46,7 @@ class ItemInBatch {
 
  private:
   const ItemKind kind_;
+  const ShardId id_;
   const bool is_first_;
   BatchQueue& queue_;
   PendingBatch& batch_;
@@ -61,6 +72,32 @@ void CheckRunning(const LogGroup& group) {
   FLOTILLA_CHECK_MSG(!group.suspect(), "a suspect replica may not go on");
 }
 
+Plain IsPlain(const AppendRecord& record, const LogGroup& group) {
+  const raft::HardState& old = group.state().hard_state;
+  const raft::HardState now = record.hard_state.value_or(old);
+  if (now.term != old.term || now.vote != old.vote) return Plain::kNo;
+  if (record.entries.empty()) return Plain::kYes;
+  if (record.entries.front().index <= group.last_index()) return Plain::kNo;
+  for (const raft::Entry& entry : record.entries) {
+    if (entry.kind != raft::EntryKind::kCommand) return Plain::kNo;
+    if (entry.term != group.last_term()) return Plain::kNo;
+  }
+  return Plain::kYes;
+}
+
+IndexLine LineOf(ShardId id, const LogGroup& group, bool with_tail) {
+  IndexLine line = {.group = id,
+                    .sequence = group.sequence(),
+                    .replica = group.state().replica,
+                    .lowest_allowed = group.state().lowest_allowed};
+  if (with_tail) {
+    line.tail = PlainTail{.items = group.plain_items(),
+                          .last_index = group.last_index(),
+                          .commit = group.state().hard_state.commit};
+  }
+  return line;
+}
+
 }  // namespace
 
 void WriteAppend(ShardId id, const AppendRecord& record, LogGroup& group, BatchQueue& queue) {
@@ -76,11 +113,11 @@ void WriteAppend(ShardId id, const AppendRecord& record, LogGroup& group, BatchQ
     FLOTILLA_CHECK_EQ(entry.index, next);
     ++next;
   }
+  ItemInBatch item(ItemKind::kAppend, id, group, queue, IsPlain(record, group));
   if (record.hard_state.has_value()) group.SetHardState(*record.hard_state);
-  ItemInBatch item(ItemKind::kAppend, id, group, queue);
   PutHardState(record.hard_state, item.bytes());
   PutVarint(item.bytes(), record.entries.size());
-  for (const raft::Entry& entry : record.entries) group.Put(entry.index, PutEntry(id, entry, item));
+  for (const raft::Entry& entry : record.entries) group.Put(entry, PutEntry(id, entry, item));
 }
 
 void WriteCompact(ShardId id, CompactRecord record, LogGroup& group, BatchQueue& queue) {
@@ -144,33 +181,81 @@ void WriteTombstone(ShardId id, const TombstoneRecord& record, LogGroup& group, 
   group.Bury(lowest, item.lsn());
 }
 
+void WriteRestore(ShardId id, const std::vector<raft::Entry>& entries, LogGroup& group,
+                  BatchQueue& queue) {
+  ItemInBatch item(ItemKind::kRestore, id, group, queue, Plain::kYes);
+  PutVarint(item.bytes(), entries.size());
+  for (const raft::Entry& entry : entries) group.Move(entry.index, PutEntry(id, entry, item));
+  group.FindOldestEntry();
+}
+
 void WriteRewrite(ShardId id, const std::vector<raft::Entry>& entries, LogGroup& group,
                   BatchQueue& queue) {
   if (!group.alive()) {
     return WriteTombstone(id, {.lowest_allowed = group.state().lowest_allowed}, group, queue);
   }
   if (group.suspect()) return PutState(ItemKind::kSuspect, id, group.state(), group, queue);
-  FLOTILLA_CHECK_EQ(entries.size(), group.last_index().next() - group.first_index());
+  const bool has_lost = !group.lost().empty();
+  uint64_t all = entries.size();
+  for (const IndexRange& range : group.lost()) all += range.last.next() - range.first;
+  FLOTILLA_CHECK_EQ(all, group.last_index().next() - group.first_index());
   group.MoveState(queue.Open().lsn);
-  ItemInBatch item(ItemKind::kRewrite, id, group, queue);
+  ItemInBatch item(ItemKind::kRewrite, id, group, queue, Plain::kNo, has_lost);
   PutGroupState(group.state(), item.bytes());
+  if (has_lost) PutOutline(group.Outline(), item.bytes());
   PutVarint(item.bytes(), entries.size());
   for (const raft::Entry& entry : entries) group.Move(entry.index, PutEntry(id, entry, item));
+  group.FindOldestEntry();
 }
 
-void WriteIndexRecord(const std::map<ShardId, LogGroup>& groups, BatchQueue& queue) {
-  PendingBatch& batch = queue.Open();
-  const size_t began = BeginItem({.kind = ItemKind::kIndexRecord}, batch.bytes);
-  PutVarint(batch.bytes, groups.size());
-  for (const auto& [id, group] : groups) {
-    PutIndexLine({.group = id,
-                  .sequence = group.sequence(),
-                  .replica = group.state().replica,
-                  .lowest_allowed = group.state().lowest_allowed},
-                 batch.bytes);
+void WriteIndexRecord(const std::map<ShardId, LogGroup>& groups, bool with_tails,
+                      BatchQueue& queue) {
+  std::string& batch = queue.Open().bytes;
+  const size_t began =
+      BeginItem({.kind = ItemKind::kIndexRecord, .has_outline = with_tails}, batch);
+  PutVarint(batch, groups.size());
+  for (const auto& [id, group] : groups) PutIndexLine(LineOf(id, group, with_tails), batch);
+  EndItem(began, batch);
+  queue.CountOtherItem();
+}
+
+// The group's state and entries keep their older locations, so that both copies stay.
+void WriteRestatement(ShardId id, const LogGroup& group, BatchQueue& queue) {
+  std::string& batch = queue.back().bytes;
+  const size_t began = BeginItem({.kind = ItemKind::kRestatement,
+                                  .group = id,
+                                  .sequence = group.sequence(),
+                                  .replica = group.state().replica,
+                                  .has_copy_history = !group.state().copy_history.empty(),
+                                  .has_outline = true},
+                                 batch);
+  PutGroupState(group.state(), batch);
+  PutOutline(group.Outline(), batch);
+  PutVarint(batch, group.non_commands().size());
+  for (const raft::Entry& entry : group.non_commands()) PutEntryFrame(id, entry, batch);
+  EndItem(began, batch);
+  queue.CountOtherItem();
+}
+
+void WriteSummary(std::vector<ShardId>& previous, std::map<ShardId, LogGroup>& groups,
+                  BatchQueue& queue) {
+  std::ranges::sort(previous);
+  previous.erase(std::unique(previous.begin(), previous.end()), previous.end());
+  size_t plain = 0;
+  for (const ShardId id : previous) {
+    if (LogGroup& group = groups.at(id); group.TakeNeedsRestatement()) {
+      WriteRestatement(id, group, queue);
+    } else {
+      previous[plain++] = id;
+    }
   }
-  EndItem(began, batch.bytes);
-  queue.CountIndexRecord();
+  previous.resize(plain);
+  std::string& batch = queue.back().bytes;
+  const size_t began = BeginItem({.kind = ItemKind::kSummary, .has_outline = true}, batch);
+  PutVarint(batch, previous.size());
+  for (const ShardId id : previous) PutIndexLine(LineOf(id, groups.at(id), true), batch);
+  EndItem(began, batch);
+  queue.CountOtherItem();
 }
 
 }  // namespace flotilla::storage

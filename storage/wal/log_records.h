@@ -23,14 +23,28 @@ void WriteCopyHistory(ShardId id, CopyHistoryRecord record, LogGroup& group, Bat
 void WriteSuspect(ShardId id, LogGroup& group, BatchQueue& queue);
 void WriteTombstone(ShardId id, const TombstoneRecord& record, LogGroup& group, BatchQueue& queue);
 
+// Writes live entries again, which keep their places in the group's log. They must be ascending.
+void WriteRestore(ShardId id, const std::vector<raft::Entry>& entries, LogGroup& group,
+                  BatchQueue& queue);
+
 // Writes all that is known of the group again: its state and `entries`, which are all of its live
-// entries. A group without a replica is its tombstone; a suspect one stays suspect.
+// entries but for lost ones. A group without a replica is its tombstone; a suspect one stays
+// suspect.
 void WriteRewrite(ShardId id, const std::vector<raft::Entry>& entries, LogGroup& group,
                   BatchQueue& queue);
 
-// Records each group's position. An index record has no waiter. It also needs no later batch to
-// vouch for it.
-void WriteIndexRecord(const std::map<ShardId, LogGroup>& groups, BatchQueue& queue);
+// The following items change nothing. They have no waiter, and need no later batch to vouch for
+// them.
+
+// Records each group's position.
+void WriteIndexRecord(const std::map<ShardId, LogGroup>& groups, bool with_tails,
+                      BatchQueue& queue);
+// Adds all that is known of the group but its commands to the newest batch, even if that is full.
+void WriteRestatement(ShardId id, const LogGroup& group, BatchQueue& queue);
+// Begins a new batch with what recovery needs if the previous one is lost: a restatement or a line
+// for each group that had a record there. `previous` lists those, in any order.
+void WriteSummary(std::vector<ShardId>& previous, std::map<ShardId, LogGroup>& groups,
+                  BatchQueue& queue);
 
 }  // namespace flotilla::storage
 

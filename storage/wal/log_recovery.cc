@@ -193,7 +193,7 @@ absl::Status LogScan::Take(const FoundBatch& batch) {
   const BatchHeader& header = batch.view.header;
   const bool is_footer = header.kind == BatchKind::kFooter;
   const Lsn next = is_footer ? header.lsn.next() : header.lsn;
-  if (next > expected_) replay_.NoteLoss(next.prev());
+  if (next > expected_) replay_.NoteLoss(expected_, next.prev());
   FLOTILLA_RETURN_IF_ERROR(replay_.ApplyBatch(batch.view, batch.bytes));
   if (!is_footer) log_.segments.AddBatch(header.lsn, batch.offset);
   log_.first_needed_segment = std::max(log_.first_needed_segment, header.first_segment);

@@ -3,7 +3,7 @@
 // The rule ("CTRL" of Alagappan et al., FAST 2018): an unreadable batch of LSN x is an unsynced
 // tail, and cut, only when it is in the last segment and x is greater than the durable_lsn of every
 // readable batch. Otherwise acknowledged data is damaged: reading goes on at the next whole batch,
-// and the groups that may have lost something are suspect.
+// and LogReplay decides what each group has lost.
 #ifndef FLOTILLA_STORAGE_WAL_LOG_RECOVERY_H_
 #define FLOTILLA_STORAGE_WAL_LOG_RECOVERY_H_
 

@@ -34,6 +34,12 @@ void Rewrites::OnAppend(ShardId group, const std::vector<raft::Entry>& entries) 
   for (const raft::Entry& entry : entries) appended.emplace(entry.index, entry);
 }
 
+void Rewrites::OnRestore(ShardId group, const std::vector<raft::Entry>& entries) {
+  const auto found = rewrites_.find(group);
+  if (found == rewrites_.end()) return;
+  for (const raft::Entry& entry : entries) found->second.appended.emplace(entry.index, entry);
+}
+
 bool Rewrites::IsCurrent(Ready rewrite) const {
   const auto found = rewrites_.find(rewrite.group);
   return found != rewrites_.end() && found->second.id == rewrite.id;
@@ -43,15 +49,18 @@ std::vector<raft::Entry> Rewrites::Merge(Ready rewrite, std::vector<raft::Entry>
                                          const LogGroup& log) const {
   const std::map<LogIndex, raft::Entry>& appended = rewrites_.at(rewrite.group).appended;
   std::vector<raft::Entry> entries;
+  auto next = read.begin();
   for (LogIndex index = log.first_index(); index <= log.last_index(); ++index) {
+    if (log.IsLost(index)) continue;
     const auto overlay = appended.find(index);
     if (overlay != appended.end()) {
       entries.push_back(overlay->second);
       continue;
     }
-    // Appended entries end the log, so what is older than the first of them was there at the start.
-    FLOTILLA_CHECK(!read.empty() && index >= read.front().index && index <= read.back().index);
-    entries.push_back(std::move(read[index - read.front().index]));
+    // Every other entry was there at the start.
+    while (next != read.end() && next->index < index) ++next;
+    FLOTILLA_CHECK(next != read.end() && next->index == index);
+    entries.push_back(std::move(*next++));
   }
   return entries;
 }

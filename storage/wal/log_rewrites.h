@@ -31,11 +31,12 @@ class Rewrites {
   std::vector<Ready> TakeReady(Lsn durable_lsn);
 
   void OnAppend(ShardId group, const std::vector<raft::Entry>& entries);
+  void OnRestore(ShardId group, const std::vector<raft::Entry>& entries);
 
   // False when the rewrite is over.
   bool IsCurrent(Ready rewrite) const;
-  // Overlays `read` with the entries appended meanwhile, which gives exactly the live entries of
-  // `log`. Precondition: IsCurrent.
+  // Overlays `read` with the entries appended or restored meanwhile, which gives exactly the live
+  // entries of `log`, but for the lost ones. Precondition: IsCurrent.
   std::vector<raft::Entry> Merge(Ready rewrite, std::vector<raft::Entry> read,
                                  const LogGroup& log) const;
   // The group's rewrite was written, or a record that replaces everything of the group made it

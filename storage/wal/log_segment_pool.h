@@ -60,6 +60,7 @@ class SegmentPool {
   void ExpectBatchesOf(uint64_t bytes) { usual_batch_bytes_ = bytes; }
   // The prepared segment, when there is one of at least `bytes`.
   std::optional<PreparedSegment> Take(uint64_t bytes);
+  bool has_prepared() const { return prepared_.has_value(); }
   // Takes files back that nothing needs any more, oldest first.
   void Recycle(std::vector<SegmentNumber> segments);
   // Prevents the reuse of segments up to `last`, which may lie on bad disk blocks.

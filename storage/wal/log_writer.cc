@@ -17,13 +17,13 @@ LogWriter::LogWriter(const LogOptions& options, Disk& disk, Clock& clock, Execut
       segments_(segments),
       events_(std::move(events)),
       queue_(options.max_batch_bytes, recovered.last_lsn.next(), recovered.lifecycle_items,
-             recovered.group_count),
+             recovered.group_count, std::move(events_.opened)),
       durable_lsn_(recovered.last_lsn),
       first_needed_(std::max(recovered.first_needed_segment, SegmentNumber(1))),
       durable_first_needed_(first_needed_),
       pool_(options, disk, clock, home, sequences, random, logger, recovered.last_segment.next(),
             recovered.spares,
-            {.changed = [this] { MaybeWrite(); },
+            {.changed = [this] { OnPoolChanged(); },
              .failed = [this](const absl::Status& status) { Fail(status); }}),
       sequence_(sequences.NewSequence(SequenceSource::Use::kLog, home)) {
   pool_.Prepare();
@@ -174,6 +174,18 @@ void LogWriter::OnWritten() {
   MaybeWrite();
 }
 
+void LogWriter::RequestMarker() {
+  if (!queue_.empty()) queue_.back().has_records = true;
+  in_flight_has_records_ = true;
+  unvouched_ = true;
+  if (marker_timer_ == 0) ArmMarker(clock_.Now() + options_.marker_delay);
+}
+
+void LogWriter::OnPoolChanged() {
+  MaybeWrite();
+  if (unvouched_ && marker_timer_ == 0) ArmMarker(clock_.Now() + options_.marker_delay);
+}
+
 void LogWriter::ArmMarker(MonoTime when) {
   marker_timer_ = home_.PostAt(when, [this] {
     marker_timer_ = 0;
@@ -184,6 +196,8 @@ void LogWriter::ArmMarker(MonoTime when) {
 // One timer serves all batches within a delay. When it fires, it checks whether it is early.
 void LogWriter::OnMarkerDue() {
   if (failed_ || closing_ || !unvouched_) return;
+  // After a start on a full disk, a marker would hold up the callbacks of unsynced records.
+  if (!active_.has_value() && !pool_.has_prepared()) return;
   const MonoTime due = last_end_ + options_.marker_delay;
   const bool vouched_soon = writing_ || (!queue_.empty() && queue_.front().must_write);
   if (vouched_soon || clock_.Now() < due) {

@@ -43,6 +43,7 @@ class LogWriter {
     // Called before a marker, a batch that only vouches for earlier ones. The owner may add items
     // to it.
     absl::AnyInvocable<void()> marker;
+    BatchQueue::Opened opened;
     // Called when durable_lsn() has advanced, before the records' callbacks.
     absl::AnyInvocable<void()> durable;
     absl::AnyInvocable<void(absl::Status)> fatal;  // once
@@ -60,6 +61,9 @@ class LogWriter {
   void AddSynced(Task durable, uint64_t waiting);
   // Causes no write; `done` runs once all before it are durable.
   void AddUnsynced(Task done);
+
+  // Makes sure that a batch which is not open yet follows soon, as soon as there is a segment.
+  void RequestMarker();
 
   // Everything queued now goes to the disk as soon as that is free.
   void Submit();
@@ -99,6 +103,7 @@ class LogWriter {
   void OnWritten();
   void ContinueClosing();
 
+  void OnPoolChanged();
   void ArmMarker(MonoTime when);
   void OnMarkerDue();
   void WriteMarker();

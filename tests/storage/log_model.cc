@@ -57,6 +57,9 @@ void ApplyRecord(ModelGroup& group, const SuspectRecord& /*record*/) {
   group.suspect = true;
 }
 
+// The model loses no entries.
+void ApplyRecord(ModelGroup& /*group*/, const RestoreRecord& /*record*/) {}
+
 void DescribeGroup(std::ostream& os, ShardId id, ReplicaId replica, Generation generation,
                    const raft::HardState& hard_state, const raft::SnapshotMeta& snapshot,
                    const std::string& note, const std::vector<raft::Entry>& entries) {
