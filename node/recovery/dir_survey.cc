@@ -54,7 +54,10 @@ class Rehearsal {
     FLOTILLA_RETURN_IF_ERROR(OpenState());
     FLOTILLA_RETURN_IF_ERROR(ReadAllRows());
     // A suspect log has lost its entries, and the applied state is all that is left.
-    const LogIndex last = group_.suspect ? applied().index : survey.last;
+    const LogIndex last = group_.suspect ? applied().index : LastUsable(survey.last);
+    if (last < survey.last && !group_.suspect) {
+      survey.damage = "the log lost the command of entry " + ToString(last.next());
+    }
     if (applied().index < group_.snapshot.index || applied().index > last) {
       return absl::DataLossError("the applied index is outside the range of the log");
     }
@@ -86,6 +89,14 @@ class Rehearsal {
  private:
   const kv::AppliedState& applied() const { return machine_->applied(); }
   bool IsMetadata() const { return group_.group == kv::kMetadataShard; }
+
+  // Lost entries that the state has applied are harmless. The first later one ends the log.
+  LogIndex LastUsable(LogIndex last) const {
+    for (const storage::IndexRange& lost : group_.lost) {
+      if (lost.last > applied().index) return std::max(lost.first.prev(), applied().index);
+    }
+    return last;
+  }
 
   absl::Status OpenState() {
     auto state = dir_.place().engines.OpenReadOnly(
