@@ -105,6 +105,12 @@ void LogReplay::Compare(const IndexLine& line, Lsn lsn) {
       group.outlined = false;
     }
   }
+  // A tombstone was lost, and an append has since named the replica that followed it.
+  if (log.state().lowest_allowed < line.lowest_allowed) {
+    GroupState state = log.state();
+    state.lowest_allowed = line.lowest_allowed;
+    log.SetState(std::move(state), log.state_lsn());
+  }
   CloseGapIfPlain(line, group);
 }
 
