@@ -27,6 +27,7 @@ flotilla_test(storage
     log_dump_test.cc
     log_faults_test.cc
     log_format_test.cc
+    log_lost_entries_test.cc
     log_model.cc
     log_model.h
     log_random_test.cc

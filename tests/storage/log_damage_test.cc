@@ -19,14 +19,6 @@ namespace {
 
 using simulation::CrashModel;
 
-struct BatchPlace {
-  std::string path;
-  uint64_t offset = 0;
-  uint64_t used_bytes = 0;  // without the padding
-  uint64_t bytes = 0;
-  BatchHeader header;
-};
-
 class LogDamageTest : public ::testing::Test {
  protected:
   // One batch for each record.
@@ -58,22 +50,7 @@ class LogDamageTest : public ::testing::Test {
     StopUnvouched();
   }
 
-  std::vector<BatchPlace> Batches() {
-    std::vector<BatchPlace> batches;
-    for (const std::string& path : rig_.Segments()) {
-      auto reader = SegmentReader::Open(rig_.disk(), path);
-      uint64_t offset = kLogBlockBytes;
-      while (true) {
-        auto batch = reader->BatchAt(offset);
-        if (!batch->has_value()) break;
-        const BatchHeader& header = (*batch)->view.header;
-        batches.push_back(
-            {path, offset, kBatchHeaderBytes + header.item_bytes, header.BytesOnDisk(), header});
-        offset = (*batch)->End();
-      }
-    }
-    return batches;
-  }
+  std::vector<BatchPlace> Batches() { return rig_.Batches(); }
 
   Recovery Undamaged() { return ReadLog(rig_.options(), rig_.disk())->recovery; }
 
@@ -131,6 +108,52 @@ class LogDamageTest : public ::testing::Test {
   LogRig rig_;
   RecordHistory history_;
 };
+
+// With restatements, one damaged batch costs commands and no replica.
+class RestatingLogDamageTest : public LogDamageTest {
+ protected:
+  void SetUp() override {
+    rig_.options().restatements = true;
+    WriteSmallLog();
+    Write(kGroup, AppendOther(11, 3, raft::EntryKind::kConfiguration));
+    Write(kGroup, Append(12, 13, 3));
+    Write(kGroup, GenerationRecord{.meta = Compact(9).meta, .generation = Generation(4)});
+    Write(ShardId(9), Create(3));
+    Write(ShardId(9), SuspectRecord());
+    StopVouched();
+    model_ = history_.After(history_.size());
+  }
+
+  void ExpectNoReplicaIsLost(absl::StatusOr<RecoveredLog> log, Disk& disk, const std::string& at) {
+    ASSERT_TRUE(log.ok()) << at << ": " << log.status();
+    ASSERT_EQ(model_.WhatIsWrong(*log, disk, rig_.options().dir), "") << at;
+    ASSERT_EQ(model_.NewSuspects(log->recovery), 0) << at;
+    with_lost_entries_ += log->recovery.groups[0].lost.empty() ? 0 : 1;
+  }
+
+  LogModel model_;
+  int with_lost_entries_ = 0;
+};
+
+TEST_F(RestatingLogDamageTest, NoFlippedBitCostsAReplica) {
+  FlipEveryBit([&](const std::string& path, uint64_t byte, absl::StatusOr<RecoveredLog> log) {
+    if (HasFatalFailure()) return;
+    ExpectNoReplicaIsLost(std::move(log), rig_.disk(), path + " byte " + std::to_string(byte));
+  });
+  EXPECT_GT(with_lost_entries_, 1000);
+}
+
+TEST_F(RestatingLogDamageTest, NoUnreadableSectorCostsAReplica) {
+  for (const std::string& path : rig_.Segments()) {
+    for (uint64_t offset = 0; offset < rig_.disk().Peek(path).size(); offset += kLogBlockBytes) {
+      const auto disk = rig_.disk().CloneAfterCrash(1, CrashModel::LoseAllUnsynced());
+      ASSERT_TRUE(disk->LoseSector(path, offset).ok());
+      ExpectNoReplicaIsLost(ReadLog(rig_.options(), *disk), *disk,
+                            path + " + " + std::to_string(offset));
+    }
+  }
+  EXPECT_GT(with_lost_entries_, 0);
+}
 
 TEST_F(LogDamageTest, NoFlippedBitLosesAnythingSilently) {
   WriteSmallLog();

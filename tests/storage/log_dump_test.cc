@@ -59,6 +59,27 @@ TEST_F(LogDumpTest, PrintsSegmentsBatchesItemsAndEntriesAsText) {
             "  end offset=16384 torn_bytes=0\n");
 }
 
+TEST_F(LogDumpTest, PrintsRestatementsAndSummaries) {
+  rig_.log().BeginRestatements();
+  rig_.Append(kGroup, AppendOther(3, 2, raft::EntryKind::kNoop));
+  rig_.Append(kGroup, RestoreRecord{{MakeEntry(1, 1)}});
+  rig_.Close();
+  const std::string text = Dump(DumpFormat::kText);
+  for (const char* lines :
+       {"    item kind=restatement group=7 sequence=3 replica=1 lowest_allowed=0 generation=1 "
+        "term=1 vote=2 commit=0 snapshot_index=0 snapshot_term=0 members=3 note_bytes=7 "
+        "suspect=0 last_index=3 entries=0\n"
+        "      term term=1 first_index=1\n"
+        "      term term=2 first_index=3\n"
+        "      restated_entry index=3 term=2 kind=noop payload_bytes=0\n",
+        "    item kind=restore group=7 sequence=4 replica=1 entries=1\n"
+        "      entry index=1 term=1 kind=command payload_bytes=10\n",
+        "    item kind=summary group=0 sequence=0 replica=0 groups=1 entries=0\n"
+        "      position group=7 sequence=4 plain_items=1 last_index=3 commit=0\n"}) {
+    EXPECT_NE(text.find(lines), std::string::npos) << lines << "is not in\n" << text;
+  }
+}
+
 TEST_F(LogDumpTest, PrintsOneJsonObjectALine) {
   const std::string text = Dump(DumpFormat::kJson);
   EXPECT_EQ(text.substr(0, text.find('\n')),

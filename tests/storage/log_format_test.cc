@@ -200,6 +200,49 @@ TEST(LogFormat, TheIndexRecordIsTheGoldenOne) {
   }
 }
 
+TEST(LogFormat, TheItemsOfVersion5AreTheGoldenOnes) {
+  const std::string golden = tests::ReadGoldenFile("wal_restatements.hex");
+  const EntryOutline outline = {
+      .discarded_at = 9,
+      .last_index = LogIndex(70'004),
+      .terms = {{LogIndex(70'000), Term(300)}, {LogIndex(70'004), Term(302)}}};
+  const PlainTail tail = {.items = 12, .last_index = LogIndex(70'004), .commit = LogIndex(70'000)};
+  std::string bytes(kBatchHeaderBytes, '\0');
+  for (const ItemKind kind : {ItemKind::kRestatement, ItemKind::kSummary, ItemKind::kIndexRecord,
+                              ItemKind::kRewrite, ItemKind::kRestore}) {
+    if (kind == ItemKind::kSummary || kind == ItemKind::kIndexRecord) {
+      const size_t began = BeginItem({.kind = kind, .has_outline = true}, bytes);
+      PutVarint(bytes, 1);
+      PutIndexLine({ShardId(7), 300, ReplicaId(4), ReplicaId(2), tail}, bytes);
+      EndItem(began, bytes);
+      continue;
+    }
+    const bool has_outline = kind != ItemKind::kRestore;
+    const size_t began =
+        BeginItem({kind, ShardId(7), 300, ReplicaId(4), false, has_outline}, bytes);
+    if (has_outline) PutGroupState(SampleState(), bytes);
+    if (has_outline) PutOutline(outline, bytes);
+    std::vector<raft::Entry> entries = SampleBatch::Entries();
+    if (kind == ItemKind::kRestatement) entries.erase(entries.begin() + 1);
+    PutVarint(bytes, entries.size());
+    for (const raft::Entry& entry : entries) PutEntryFrame(ShardId(7), entry, bytes);
+    EndItem(began, bytes);
+  }
+  BatchHeader header = SampleHeader(BatchKind::kItems);
+  header.item_count = 5;
+  SealBatch(header, bytes);
+  EXPECT_EQ(tests::ToHex(bytes.substr(0, golden.size())), tests::ToHex(golden));
+  const std::vector<Item> items = DecodeItems(DecodeBatch(golden).value(), golden);
+  ASSERT_EQ(items.size(), 5u);
+  EXPECT_EQ(items[0].state, SampleState());
+  EXPECT_EQ(items[0].outline, outline);
+  EXPECT_EQ(ToEntry(items[0].entries.at(1)), SampleBatch::Entries()[2]);
+  EXPECT_EQ(items[1].index_record.at(0).tail, tail);
+  EXPECT_EQ(items[2].index_record.at(0).tail, tail);
+  EXPECT_EQ(items[3].outline, outline);
+  EXPECT_EQ(ToEntry(items[4].entries.at(1)), SampleBatch::Entries()[1]);
+}
+
 TEST(LogFormat, TheFooterIsTheGoldenOne) {
   const std::string golden = tests::ReadGoldenFile("wal_footer.hex");
   EXPECT_EQ(tests::ToHex(SampleFooter().substr(0, golden.size())), tests::ToHex(golden));

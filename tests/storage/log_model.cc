@@ -5,6 +5,7 @@
 #include <variant>
 
 #include "base/check.h"
+#include "storage/wal/log_entry_reader.h"
 
 namespace flotilla::storage {
 
@@ -75,7 +76,66 @@ void DescribeTombstone(std::ostream& os, ShardId id, ReplicaId lowest_allowed) {
   os << "tombstone " << id << " below " << lowest_allowed << "\n";
 }
 
+std::string WhatIsWrongWithEntries(const RecoveredGroup& found, const ModelGroup& group,
+                                   RecoveredLog& log, Disk& disk, const std::string& dir) {
+  auto lost = found.lost.begin();
+  for (size_t i = 0; i < group.entries.size(); ++i) {
+    const raft::Entry& entry = group.entries[i];
+    const std::string name = "entry " + ToString(entry.index);
+    const bool is_command = entry.kind == raft::EntryKind::kCommand;
+    raft::Entry outlined = entry;
+    if (is_command) outlined.payload = nullptr;
+    if (found.entries[i] != outlined) return name + " differs";
+    auto runs = PlanReads(log.groups.at(found.group), log.segments, dir, entry.index, entry.index,
+                          1, log.last_lsn);
+    if (lost != found.lost.end() && lost->first <= entry.index) {
+      if (!is_command || !absl::IsDataLoss(runs.status())) return name + " should not be lost";
+      if (entry.index == lost->last) {
+        ++lost;
+      } else if (group.entries.at(i + 1).term != entry.term) {
+        return "the lost range with " + name + " spans terms";
+      }
+      continue;
+    }
+    if (!runs.ok()) return name + ": " + runs.status().ToString();
+    const auto read = ReadRuns(disk, found.group, *runs);
+    if (!read.ok() || read->front() != entry) return name + " is not read back";
+  }
+  return lost == found.lost.end() ? "" : "a lost range is outside of the log";
+}
+
 }  // namespace
+
+std::string LogModel::WhatIsWrong(RecoveredLog& log, Disk& disk, const std::string& dir) const {
+  LogModel expected = *this;
+  for (const RecoveredGroup& found : log.recovery.groups) {
+    if (!found.suspect) continue;
+    ModelGroup& group = expected.groups_[found.group];
+    group = {.replica = group.replica,
+             .lowest_allowed = group.lowest_allowed,
+             .generation = found.generation,
+             .hard_state = found.hard_state,
+             .snapshot = found.snapshot,
+             .engine_note = found.engine_note,
+             .suspect = true,
+             .copy_history = found.copy_history};
+  }
+  if (expected.Describe() != storage::Describe(log.recovery)) {
+    return "found\n" + storage::Describe(log.recovery) + "instead of\n" + Describe();
+  }
+  for (const RecoveredGroup& found : log.recovery.groups) {
+    const std::string wrong =
+        WhatIsWrongWithEntries(found, expected.groups_.at(found.group), log, disk, dir);
+    if (!wrong.empty()) return "group " + ToString(found.group) + ": " + wrong;
+  }
+  return "";
+}
+
+int LogModel::NewSuspects(const Recovery& recovery) const {
+  return static_cast<int>(std::ranges::count_if(recovery.groups, [this](const auto& found) {
+    return found.suspect && !groups_.at(found.group).suspect;
+  }));
+}
 
 void LogModel::Apply(ShardId group, const LogRecord& record) {
   std::visit([&](const auto& r) { ApplyRecord(groups_[group], r); }, record);

@@ -12,6 +12,7 @@
 
 #include "base/ids.h"
 #include "storage/log.h"
+#include "storage/wal/log_recovery.h"
 
 namespace flotilla::storage {
 
@@ -36,6 +37,12 @@ class LogModel {
 
   // One line for each group and tombstone.
   std::string Describe() const;
+
+  // What a log that was damaged gets wrong, or an empty text. Each group must be suspect, or else
+  // have exactly the model's state and entries, with the right payloads for all but lost commands.
+  std::string WhatIsWrong(RecoveredLog& log, Disk& disk, const std::string& dir) const;
+  // How many groups are suspect that are not so in the model.
+  int NewSuspects(const Recovery& recovery) const;
 
  private:
   std::map<ShardId, ModelGroup> groups_;

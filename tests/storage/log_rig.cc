@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "storage/wal/log_segment_reader.h"
 
 namespace flotilla::storage {
 
@@ -130,6 +131,28 @@ std::vector<std::string> LogRig::Files(std::string_view prefix) {
   return paths;
 }
 
+std::vector<BatchPlace> LogRig::Batches() {
+  std::vector<BatchPlace> batches;
+  for (const std::string& path : Segments()) {
+    auto reader = SegmentReader::Open(disk(), path);
+    uint64_t offset = kLogBlockBytes;
+    while (true) {
+      auto batch = reader->BatchAt(offset);
+      if (!batch->has_value()) break;
+      const BatchHeader& header = (*batch)->view.header;
+      batches.push_back(
+          {path, offset, kBatchHeaderBytes + header.item_bytes, header.BytesOnDisk(), header});
+      if (header.kind == BatchKind::kFooter) break;
+      offset = (*batch)->End();
+    }
+  }
+  return batches;
+}
+
+void LogRig::Flip(const BatchPlace& batch) {
+  FLOTILLA_CHECK(disk().FlipBit(batch.path, batch.offset + batch.used_bytes - 1, 0).ok());
+}
+
 raft::Configuration ThreeMembers() {
   raft::Configuration configuration;
   for (uint64_t i = 1; i <= 3; ++i) configuration.voters.push_back({NodeId(i), ReplicaId(i)});
@@ -168,6 +191,13 @@ AppendRecord Append(uint64_t first, uint64_t last, uint64_t term, size_t bytes) 
   return record;
 }
 
+AppendRecord AppendOther(uint64_t index, uint64_t term, raft::EntryKind kind) {
+  AppendRecord record = Append(index, index, term);
+  record.entries[0].kind = kind;
+  if (kind == raft::EntryKind::kNoop) record.entries[0].payload = nullptr;
+  return record;
+}
+
 AppendRecord Vote(uint64_t term, uint64_t replica) {
   return {.hard_state = raft::HardState{.term = Term(term), .vote = ReplicaId(replica)}};
 }
@@ -186,6 +216,15 @@ std::string Describe(const std::vector<raft::Entry>& entries) {
   for (const raft::Entry& entry : entries) {
     if (!text.empty()) text += ' ';
     text += ToString(entry.index) + "@" + ToString(entry.term);
+  }
+  return text;
+}
+
+std::string Describe(const std::vector<IndexRange>& ranges) {
+  std::string text;
+  for (const IndexRange& range : ranges) {
+    if (!text.empty()) text += ' ';
+    text += ToString(range.first) + "-" + ToString(range.last);
   }
   return text;
 }

@@ -15,6 +15,7 @@
 #include "base/ids.h"
 #include "base/logger.h"
 #include "storage/log.h"
+#include "storage/wal/log_format.h"
 #include "tests/simulation/machine/sim_clock.h"
 #include "tests/simulation/machine/sim_disk.h"
 #include "tests/simulation/machine/sim_executor.h"
@@ -25,6 +26,14 @@ namespace flotilla::storage {
 
 // Of a log with segments of 8 blocks: header, footer and up to 6 small batches.
 LogOptions SmallLog();
+
+struct BatchPlace {
+  std::string path;
+  uint64_t offset = 0;
+  uint64_t used_bytes = 0;  // without the padding
+  uint64_t bytes = 0;
+  BatchHeader header;
+};
 
 class LogRig {
  public:
@@ -76,6 +85,10 @@ class LogRig {
   // Of the log's segments, oldest first; paths.
   std::vector<std::string> Segments();
   std::vector<std::string> Files(std::string_view prefix);
+  // The batches and footers of each segment, up to its first damage.
+  std::vector<BatchPlace> Batches();
+  // Flips a bit of the batch. A second call undoes that.
+  void Flip(const BatchPlace& batch);
 
  private:
   void EndProcess();
@@ -106,6 +119,8 @@ raft::Configuration ThreeMembers();
 SnapshotRecord Create(uint64_t replica = 1, uint64_t index = 0, uint64_t generation = 1);
 // Commands `first` to `last` of one term, with payloads of `bytes` that differ by index and term.
 AppendRecord Append(uint64_t first, uint64_t last, uint64_t term = 1, size_t bytes = 10);
+// One entry that is no command.
+AppendRecord AppendOther(uint64_t index, uint64_t term, raft::EntryKind kind);
 AppendRecord Vote(uint64_t term, uint64_t replica);
 AppendRecord CommitOnly(uint64_t term, uint64_t commit);
 CompactRecord Compact(uint64_t index, uint64_t term = 1, std::string note = "");
@@ -113,6 +128,8 @@ raft::Entry MakeEntry(uint64_t index, uint64_t term, size_t bytes = 10);
 
 // "1@1 2@1 3@2": index and term of each.
 std::string Describe(const std::vector<raft::Entry>& entries);
+// "2-3 7-7"
+std::string Describe(const std::vector<IndexRange>& ranges);
 
 }  // namespace flotilla::storage
 
