@@ -207,6 +207,8 @@ flotilla_library(simulation_worlds
     cluster/world/library_clients.h
     cluster/world/liveness_faults.h
     cluster/world/log_audit.h
+    cluster/world/log_loss_trials.cc
+    cluster/world/log_loss_trials.h
     cluster/world/machine_loss.h
     cluster/world/member_changer.h
     cluster/world/operation_requester.h

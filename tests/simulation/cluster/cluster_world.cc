@@ -199,7 +199,7 @@ void ClusterWorld::OnFatal(NodeIndex node, const absl::Status& why) {
 
 void ClusterWorld::OnLogged(NodeIndex node, std::string_view event) {
   // A disk that reports its errors loses nothing that was acknowledged.
-  if (event == "log_group_suspect" && !run_.atlas->damaged(node)) {
+  if ((event == "log_group_suspect" || event == "log_entries_lost") && !run_.atlas->damaged(node)) {
     run_.record.Fail("persistence: node " + std::to_string(node) +
                      " lacks records that it has acknowledged");
   }

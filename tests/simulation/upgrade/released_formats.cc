@@ -118,6 +118,13 @@ uint32_t VersionOfItem(const node::PeerItem& item) {
   return std::max(FirstWith(kEnvelopeItems, kind), VersionOfContents(item));
 }
 
+uint32_t VersionOfLogItem(std::string_view kind) {
+  constexpr std::array<std::string_view, 7> kFirst = {
+      "append", "compact", "snapshot", "replica_created", "tombstone", "rewrite", "suspect"};
+  if (std::ranges::count(kFirst, kind) > 0) return 1;
+  return kind == "census" ? 2 : kv::kNewestClusterVersion;
+}
+
 uint32_t VersionOfRow(std::string_view key, std::string_view value) {
   if (key == "\1a") return FirstWithHeader(kAppliedRowVersions, value);
   if (key == "\1s") return FirstWithHeader(kShardRowVersions, value);

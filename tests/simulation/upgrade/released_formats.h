@@ -15,6 +15,8 @@ namespace flotilla::simulation {
 uint32_t VersionOfEntry(const raft::Entry& entry);
 // An item of an envelope, with all that it carries.
 uint32_t VersionOfItem(const node::PeerItem& item);
+// `kind` is the item's name in a dump of the log.
+uint32_t VersionOfLogItem(std::string_view kind);
 // A row of a replica's engine.
 uint32_t VersionOfRow(std::string_view key, std::string_view value);
 

@@ -37,7 +37,7 @@ void VersionJudge::OnStarting(NodeIndex node, uint32_t build) {
   }
   const uint32_t stored = VersionOfDir(run_.host->machine(node).disk());
   if (build < stored) nodes_[node].files = FilesOf(node);
-  if (stored < kv::kVersionWithIndexRecord) CheckLogHasNoIndexRecord(node);
+  if (stored < kv::kNewestClusterVersion) CheckItemsOfLog(node, stored);
   if (stored < kv::kVersionWithCopyHistory) CheckLogHasNoCopyHistory(node);
 }
 
@@ -175,9 +175,14 @@ uint32_t VersionJudge::Raise::SupportedByAll() const {
   return version;
 }
 
-void VersionJudge::CheckLogHasNoIndexRecord(NodeIndex node) {
-  const auto look = [this, node](std::string_view line) {
-    if (line.find("census") != std::string_view::npos) Fail(node, "stores a census at version 1");
+void VersionJudge::CheckItemsOfLog(NodeIndex node, uint32_t version) {
+  const auto look = [this, node, version](std::string_view line) {
+    constexpr std::string_view kItem = "    item kind=";
+    if (!line.starts_with(kItem)) return;
+    line.remove_prefix(kItem.size());
+    const std::string_view kind = line.substr(0, line.find(' '));
+    if (VersionOfLogItem(kind) <= version) return;
+    Fail(node, "stores a " + std::string(kind) + " at version " + std::to_string(version));
   };
   // A node that starts for the first time has no log.
   storage::DumpLog(*DurablePartOf(run_.host->machine(node).disk()), "/data/log",

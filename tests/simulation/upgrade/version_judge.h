@@ -60,7 +60,7 @@ class VersionJudge {
 
   void NoteUse(NodeIndex node, uint32_t version);
   void JudgeReplication(NodeIndex node, uint32_t version, const raft::Message& message);
-  void CheckLogHasNoIndexRecord(NodeIndex node);
+  void CheckItemsOfLog(NodeIndex node, uint32_t version);
   void CheckLogHasNoCopyHistory(NodeIndex node);
   std::map<std::string, std::string> FilesOf(NodeIndex node) const;
   void Fail(NodeIndex node, const std::string& what);

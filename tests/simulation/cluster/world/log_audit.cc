@@ -1,6 +1,8 @@
 #include "tests/simulation/cluster/world/log_audit.h"
 
+#include <algorithm>
 #include <functional>
+#include <iterator>
 #include <memory>
 
 #include "base/coding.h"
@@ -32,14 +34,18 @@ void LogAudit::OnWrite(uint64_t offset, std::string_view bytes) {
 void LogAudit::OnBatch(const storage::BatchView& batch, std::string_view bytes,
                        storage::SegmentNumber segment) {
   Decoder in(batch.items);
+  bool is_rare = false;
   for (uint32_t i = 0; i < batch.header.item_count; ++i) {
     const absl::StatusOr<storage::Item> item = storage::DecodeItem(bytes, in);
     if (!item.ok()) return record_.Fail("log audit: " + item.status().ToString());
     for (const storage::IndexLine& line : item->index_record) {
-      if (line.sequence != groups_[line.group].sequence.value_or(line.sequence))
-        return Fail(line.group, "the index record does not name its newest item");
+      if (const std::string wrong = WhatIsWrong(line, groups_[line.group]); !wrong.empty())
+        return Fail(line.group, "the index record does not name " + wrong);
     }
-    if (item->header.kind == storage::ItemKind::kIndexRecord) continue;
+    has_summaries_ |= item->header.kind == storage::ItemKind::kSummary;
+    if (item->header.kind == storage::ItemKind::kIndexRecord ||
+        item->header.kind == storage::ItemKind::kSummary)
+      continue;
     Group& group = groups_[item->header.group];
     if (const std::string changed = WhatChanges(*item, group); !changed.empty()) {
       return Fail(item->header.group, "its " + std::string(ItemKindName(item->header.kind)) +
@@ -48,22 +54,92 @@ void LogAudit::OnBatch(const storage::BatchView& batch, std::string_view bytes,
     if (item->header.kind == storage::ItemKind::kRewrite && !group.entries.empty()) {
       record_.Mark("check.rewritten_entries");
     }
+    if (item->header.kind == storage::ItemKind::kRestatement) continue;
+    const bool is_plain = MayBePlain(*item, group);
     Apply(*item, segment, group);
+    if (!is_plain) group.last_not_plain = item->header.sequence;
+    is_rare |= !is_plain;
     group.sequence = item->header.sequence;
+  }
+  if (has_summaries_ && batch.header.kind == storage::BatchKind::kItems) {
+    if (const std::string wrong = trials_.OnBatch(batch, bytes, is_rare); !wrong.empty())
+      return record_.Fail("log audit: node " + std::to_string(node_) + ": " + wrong);
   }
   const storage::SegmentNumber first = batch.header.first_segment;
   for (const auto& [id, group] : groups_) {
     if (group.state.has_value() && group.state_segment < first) {
       Fail(id, "the segment with its state is given up");
-    } else if (!group.entries.empty() && group.entries.front().segment < first) {
-      Fail(id, "the segment with entry " + ToString(group.entries.front().index) + " is given up");
+    }
+    // Restored entries lie in later segments than their successors.
+    for (const WrittenEntry& entry : group.entries) {
+      if (entry.segment < first) {
+        return Fail(id, "the segment with entry " + ToString(entry.index) + " is given up");
+      }
+      if (!entry.is_restored) break;
     }
   }
 }
 
+std::string LogAudit::WhatIsWrong(const storage::IndexLine& line, const Group& group) {
+  if (line.sequence != group.sequence.value_or(line.sequence)) return "its newest item";
+  if (!line.tail.has_value()) return "";
+  if (line.sequence - line.tail->items < group.last_not_plain) return "its plain items";
+  if (line.tail->last_index != group.last_index.value_or(line.tail->last_index))
+    return "its last index";
+  return "";
+}
+
+bool LogAudit::MayBePlain(const storage::Item& item, const Group& group) {
+  if (item.header.kind == storage::ItemKind::kRestore) return true;
+  if (item.header.kind != storage::ItemKind::kAppend) return false;
+  if (item.hard_state.has_value()) {
+    const raft::HardState& now = *item.hard_state;
+    const raft::HardState old =
+        group.hard_state.value_or(group.state.has_value() ? group.state->hard_state : now);
+    if (now.term != old.term || now.vote != old.vote) return false;
+  }
+  const bool knows_last = !group.entries.empty() && group.entries.back().index == group.last_index;
+  return std::ranges::all_of(item.entries, [&](const storage::EntryFrame& frame) {
+    return frame.kind == raft::EntryKind::kCommand &&
+           frame.index > group.last_index.value_or(LogIndex()) &&
+           (!knows_last || frame.term == group.entries.back().term);
+  });
+}
+
+std::string LogAudit::WhatChangesInEntries(const storage::Item& item, const Group& group) {
+  const bool restores = item.header.kind == storage::ItemKind::kRestore;
+  const bool restates = item.header.kind == storage::ItemKind::kRestatement;
+  for (const WrittenEntry& entry : group.entries) {
+    const auto name = [&entry] { return "entry " + ToString(entry.index); };
+    if (!restores && entry.index <= item.state->snapshot.index) return "the first index";
+    if (item.outline.has_value()) {
+      const auto& terms = item.outline->terms;
+      const auto next =
+          std::ranges::upper_bound(terms, entry.index, {}, &storage::TermStart::first);
+      if (next == terms.begin() || std::prev(next)->term != entry.term) return name();
+    }
+    if (restates && entry.kind == raft::EntryKind::kCommand) continue;
+    const auto frame =
+        std::ranges::lower_bound(item.entries, entry.index, {}, &storage::EntryFrame::index);
+    if (frame == item.entries.end() || frame->index != entry.index) {
+      if (restores) continue;
+      return name();
+    }
+    if (frame->term != entry.term || frame->kind != entry.kind ||
+        HashOfPayload(*frame) != entry.payload_hash) {
+      return name();
+    }
+  }
+  return "";
+}
+
 std::string LogAudit::WhatChanges(const storage::Item& item, const Group& group) {
   const bool compacts = item.header.kind == storage::ItemKind::kCompact;
-  if (!compacts && item.header.kind != storage::ItemKind::kRewrite) return "";
+  const bool restates = item.header.kind == storage::ItemKind::kRestatement;
+  if (item.header.kind == storage::ItemKind::kRestore) return WhatChangesInEntries(item, group);
+  if (!compacts && !restates && item.header.kind != storage::ItemKind::kRewrite) return "";
+  if (restates && item.header.sequence != group.sequence.value_or(item.header.sequence))
+    return "the sequence";
   const storage::GroupState& written = *item.state;
   storage::GroupState expected = group.state.value_or(written);
   expected.hard_state = group.hard_state.value_or(expected.hard_state);
@@ -77,17 +153,10 @@ std::string LogAudit::WhatChanges(const storage::Item& item, const Group& group)
   }
   if (written != expected) return "the state";
   if (compacts) return "";
-  const LogIndex last = written.snapshot.index + item.entries.size();
+  const LogIndex last = item.outline.has_value() ? item.outline->last_index
+                                                 : written.snapshot.index + item.entries.size();
   if (last != group.last_index.value_or(last)) return "the last index";
-  for (const WrittenEntry& entry : group.entries) {
-    if (entry.index <= written.snapshot.index) return "the first index";
-    const storage::EntryFrame& frame = item.entries[entry.index - written.snapshot.index.next()];
-    if (frame.index != entry.index || frame.term != entry.term || frame.kind != entry.kind ||
-        HashOfPayload(frame) != entry.payload_hash) {
-      return "entry " + ToString(entry.index);
-    }
-  }
-  return "";
+  return WhatChangesInEntries(item, group);
 }
 
 void LogAudit::Apply(const storage::Item& item, storage::SegmentNumber segment, Group& group) {
@@ -107,12 +176,19 @@ void LogAudit::Apply(const storage::Item& item, storage::SegmentNumber segment, 
   }
   if (item.hard_state.has_value()) group.hard_state = item.hard_state;
   for (const storage::EntryFrame& frame : item.entries) {
+    if (item.header.kind == storage::ItemKind::kRestore) {
+      auto at = std::ranges::lower_bound(group.entries, frame.index, {}, &WrittenEntry::index);
+      if (at == group.entries.end() || at->index != frame.index) at = group.entries.emplace(at);
+      *at = {frame.index, frame.term, frame.kind, HashOfPayload(frame), segment, true};
+      continue;
+    }
     while (!group.entries.empty() && group.entries.back().index >= frame.index) {
       group.entries.pop_back();
     }
     group.entries.push_back({frame.index, frame.term, frame.kind, HashOfPayload(frame), segment});
     group.last_index = frame.index;
   }
+  if (item.outline.has_value()) group.last_index = item.outline->last_index;
 }
 
 void LogAudit::Fail(ShardId group, const std::string& what) {
