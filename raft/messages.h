@@ -77,6 +77,8 @@ struct HeartbeatResponse {
   ReadCounter read_counter = 0;
   // What the sender's state machine contains; none from who does not follow the receiver.
   LogIndex applied{};
+  // Stands for `applied` if the sender runs without state (InitialState::lacks_state).
+  static constexpr LogIndex kNoState{UINT64_MAX};
 
   static void Fields(auto& self, auto& codec) { codec(self.read_counter, self.applied); }
 };

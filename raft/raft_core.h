@@ -83,6 +83,11 @@ struct InitialState {
   // this member. It leads at once, and the others announce themselves to it. Set this only at a
   // replica's first start: after a restart, nobody knows what the replica did in that term.
   Member elected;
+  // The host has no state machine for this member (decision 56). The member votes and appends, but
+  // hands out nothing to apply. `applied` only says up to where it needs no payloads in memory.
+  bool lacks_state = false;
+  // Some payloads are lost, and empty ones stand in for them. Such a member never campaigns.
+  bool lacks_payloads = false;
 };
 
 // Identifies a read until it is confirmed. ReadIndex never reuses an id.
@@ -171,7 +176,9 @@ struct PeerProgress {
   LogIndex match;
   bool recently_active = false;
   bool snapshot_pending = false;
-  LogIndex applied{};  // as of its last answer to a heartbeat
+  // These two are as of its last answer to a heartbeat.
+  LogIndex applied{};
+  bool lacks_state = false;
 };
 
 // A copy of the member's state, for the host, metrics and tests.

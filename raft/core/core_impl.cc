@@ -106,7 +106,7 @@ void RaftCore::Impl::Handle(const Message& message, const HeartbeatResponse& res
 
 void RaftCore::Impl::Handle(const Message& message, const TimeoutNow&) {
   const auto* follower = std::get_if<Follower>(&role_);
-  if (follower == nullptr || follower->leader() != message.from) return;
+  if (follower == nullptr || follower->leader() != message.from || state_.lacks_state) return;
   StartCampaign(Candidate::Kind::kTransfer);
 }
 

@@ -39,6 +39,8 @@ MemberState::MemberState(const RaftOptions& raft_options, const InitialState& in
     : options(raft_options),
       group(initial.group),
       self(initial.self),
+      lacks_state(initial.lacks_state),
+      lacks_payloads(initial.lacks_payloads),
       term_(initial.hard_state.term),
       vote_(initial.hard_state.vote),
       log_({initial.snapshot.index, initial.snapshot.term}, initial.entries,
@@ -48,6 +50,7 @@ MemberState::MemberState(const RaftOptions& raft_options, const InitialState& in
       random_(seed) {
   FLOTILLA_CHECK(!self.node.is_none());
   FLOTILLA_CHECK(!self.replica.is_none());
+  FLOTILLA_CHECK(lacks_state || !lacks_payloads);
   if (initial.snapshot.term > term_) {
     // A snapshot can become durable before the hard state of the term that it came in.
     EnterTerm(initial.snapshot.term);
@@ -117,7 +120,7 @@ void MemberState::InstallSnapshot(const SnapshotMeta& meta) {
 }
 
 bool MemberState::CanCampaign() const {
-  if (abstains) return false;
+  if (abstains || lacks_payloads) return false;
   // With a hung disk its own vote never becomes durable, and its higher term would disrupt others.
   if (DiskHangs()) return false;
   // A leader that has removed itself may hold the only copy of that entry: until it is committed,
@@ -190,7 +193,9 @@ std::vector<Entry> MemberState::TakeCommitted() {
 
 int MemberState::DrawElectionTimeoutTicks() {
   const auto ticks = static_cast<uint64_t>(options.election_timeout_ticks);
-  return static_cast<int>(random_.Between(ticks, 2 * ticks - 1));
+  // A member without state can serve nothing, so every other voter gets its chance first.
+  const uint64_t delay = lacks_state ? 2 * ticks : 0;
+  return static_cast<int>(delay + random_.Between(ticks, 2 * ticks - 1));
 }
 
 }  // namespace flotilla::raft

@@ -29,6 +29,9 @@ class MemberState {
   const RaftOptions options;
   const ShardId group;
   const Member self;
+  // As in InitialState.
+  const bool lacks_state;
+  const bool lacks_payloads;
 
   Term term() const { return term_; }
   ReplicaId vote() const { return vote_; }
@@ -66,7 +69,7 @@ class MemberState {
   size_t MaxUnappliedBytes() const;
   size_t MaxInflightBytes() const;
   // How far entries may be applied: the state never overtakes the local log.
-  LogIndex ApplyLimit() const { return persistence_.durable(); }
+  LogIndex ApplyLimit() const { return lacks_state ? log_.applied() : persistence_.durable(); }
 
   Message MakeMessage(const Member& to, Body body) const;
   // Sends at once. Consecutive acknowledgements to the same leader are merged.

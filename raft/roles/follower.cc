@@ -62,7 +62,7 @@ bool Follower::OnPeerLost(NodeId node) {
   state_.FailReads(reads_.TakeAll());
   const std::optional<int> rank =
       CampaignRank(state_.group, state_.configuration(), state_.self, node);
-  if (!rank.has_value()) return false;
+  if (!rank.has_value() || state_.lacks_state) return false;
   const bool yields = state_.UnappliedBytes() > kMuchToApply;
   const size_t members = state_.configuration().AllMembers().size();
   campaign_in_ticks_ = *rank + (yields ? static_cast<int>(members) : 0);
@@ -71,8 +71,9 @@ bool Follower::OnPeerLost(NodeId node) {
 
 void Follower::OnAppendRequest(const Member& leader, AppendRequest request) {
   // Evidence for the leader's reads; needs no disk, so it does not wait for the entries.
-  if (request.read_counter > echoed_) {
-    echoed_ = request.read_counter;
+  // A new leader must also learn that a member lacks state before it counts its acknowledgement.
+  if (request.read_counter > echoed_ || state_.lacks_state) {
+    echoed_ = std::max(echoed_, request.read_counter);
     Acknowledge(leader, request.read_counter);
   }
   const RaftLog& log = state_.log();
@@ -111,7 +112,10 @@ bool Follower::ContradictsCommitted(const AppendRequest& request) const {
 void Follower::AcceptEntries(const Member& leader, AppendRequest request) {
   // While the state machine is behind by more than its budget, new entries are left to a later
   // heartbeat. Only committed ones count: those can always drain without taking in more.
-  const bool overloaded = state_.UnappliedBytes() > state_.MaxUnappliedBytes();
+  // Those of a member without state drain only with a copy, for which the leader may have to
+  // commit.
+  const bool awaits_commit = state_.lacks_state && request.commit < state_.log().base().index;
+  const bool overloaded = state_.UnappliedBytes() > state_.MaxUnappliedBytes() && !awaits_commit;
   const LogIndex last = request.prev_index + request.entries.size();
   if (overloaded && last > state_.log().last_index()) return;
   state_.AppendFromLeader(std::move(request.entries));
@@ -140,7 +144,9 @@ void Follower::OnHeartbeat(const Member& leader, const Heartbeat& heartbeat) {
 }
 
 void Follower::Acknowledge(const Member& leader, ReadCounter counter) {
-  state_.Send(leader, HeartbeatResponse{counter, state_.log().applied()});
+  const LogIndex applied =
+      state_.lacks_state ? HeartbeatResponse::kNoState : state_.log().applied();
+  state_.Send(leader, HeartbeatResponse{counter, applied});
 }
 
 void Follower::OnSnapshotInstalled(LogIndex index) {

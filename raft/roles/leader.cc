@@ -29,6 +29,8 @@ Leader::Verdict Leader::Tick() {
   }
   TickTransfer();
   if (TickDisk() == Verdict::kStepsDown) return Verdict::kStepsDown;
+  if (state_.lacks_state && TickWithoutState() == Verdict::kStepsDown) return Verdict::kStepsDown;
+  ContinueJoint();
   for (Peer& peer : peers_) {
     peer.progress.LimitInflightBytes(state_.MaxInflightBytes());
     if (peer.removed_at.has_value() && *peer.removed_at <= state_.log().commit()) {
@@ -61,6 +63,7 @@ absl::StatusOr<Position> Leader::Propose(SharedBytes payload) {
 }
 
 absl::Status Leader::CheckMayPropose(size_t bytes) const {
+  if (state_.lacks_state) return absl::FailedPreconditionError("the leader has no state");
   if (transfer_.has_value()) {
     return absl::FailedPreconditionError("leadership is being transferred to node " +
                                          ToString(transfer_->target.node));
@@ -180,7 +183,8 @@ std::vector<PeerProgress> Leader::Peers() const {
     const Progress& progress = peer.progress;
     peers.push_back({progress.member(), state_.configuration().IsVoter(progress.member().replica),
                      progress.match(), progress.heard_lately(),
-                     progress.state() == Progress::State::kSnapshot, progress.applied()});
+                     progress.state() == Progress::State::kSnapshot, progress.applied(),
+                     progress.lacks_state()});
   }
   return peers;
 }

@@ -105,9 +105,11 @@ class Leader {
   void UpdatePeers();
   void DropRemovedPeers();
   [[nodiscard]] Verdict FollowUpConfiguration();
+  void ContinueJoint();
   const Peer* BestSuccessor() const;
   void TransferToSuccessor();
   [[nodiscard]] Verdict TickDisk();
+  [[nodiscard]] Verdict TickWithoutState();
   absl::Status CheckKeepsUp(const Progress& peer, uint64_t max_lag) const;
   absl::Status CheckMaySucceed(const Progress& successor) const;
   void TickTransfer();

@@ -107,12 +107,30 @@ Leader::Verdict Leader::FollowUpConfiguration() {
   UpdatePeers();
   const Configuration& configuration = state_.configuration();
   if (configuration.IsJoint()) {
-    AppendConfiguration(LeaveJoint(configuration));
+    ContinueJoint();
     return Verdict::kStays;
   }
   if (configuration.IsVoter(state_.self.replica)) return Verdict::kStays;
   TransferToSuccessor();
   return Verdict::kStepsDown;
+}
+
+// Leaves a committed joint configuration. The outgoing voters then delete their states, so it waits
+// while they may have the only sound one.
+void Leader::ContinueJoint() {
+  const Configuration& configuration = state_.configuration();
+  if (!configuration.IsJoint() || !OwnTermIsCommitted() ||
+      state_.configurations().active_index() > state_.log().commit()) {
+    return;
+  }
+  bool has_state = false;
+  bool lacks_state = false;
+  for (const Member& voter : configuration.voters) {
+    const Peer* const peer = FindPeer(voter.replica);
+    has_state |= peer != nullptr ? peer->progress.has_state() : !state_.lacks_state;
+    lacks_state |= peer != nullptr ? peer->progress.lacks_state() : state_.lacks_state;
+  }
+  if (has_state || !lacks_state) AppendConfiguration(LeaveJoint(configuration));
 }
 
 // The other voter that holds most of the log, null when none has been heard of lately.
@@ -121,7 +139,7 @@ const Leader::Peer* Leader::BestSuccessor() const {
   for (const Peer& peer : peers_) {
     const Progress& progress = peer.progress;
     if (!HasMember(state_.configuration().voters, progress.member())) continue;
-    if (!progress.recently_active()) continue;
+    if (!progress.recently_active() || progress.lacks_state()) continue;
     if (successor == nullptr || progress.match() > successor->progress.match()) successor = &peer;
   }
   return successor;
@@ -155,6 +173,24 @@ Leader::Verdict Leader::TickDisk() {
   return Verdict::kStays;
 }
 
+// Such a leader is there only to pass on its log (decision 56).
+Leader::Verdict Leader::TickWithoutState() {
+  bool is_in_the_way = false;
+  for (const Peer& peer : peers_) {
+    const Progress& progress = peer.progress;
+    if (!progress.has_state() || !progress.answers()) continue;
+    if (progress.match() == state_.log().last_index() &&
+        state_.configuration().IsVoter(progress.member().replica)) {
+      state_.Send(progress.member(), TimeoutNow{});
+      return Verdict::kStepsDown;
+    }
+    // This leader has no snapshot to send, but another member's log may reach back further.
+    is_in_the_way |= progress.state() == Progress::State::kSnapshot;
+  }
+  // It waits for the next check of the quorum, so that the others get its log first.
+  return is_in_the_way && quorum_elapsed_ticks_ == 0 ? Verdict::kStepsDown : Verdict::kStays;
+}
+
 absl::Status Leader::CheckKeepsUp(const Progress& peer, uint64_t max_lag) const {
   const std::string node = "node " + ToString(peer.member().node);
   if (!peer.answers()) return absl::UnavailableError(node + " does not answer this leader now");
@@ -167,6 +203,10 @@ absl::Status Leader::CheckKeepsUp(const Progress& peer, uint64_t max_lag) const 
 // catch up first (TiKV: leader-transfer-max-log-lag).
 absl::Status Leader::CheckMaySucceed(const Progress& successor) const {
   FLOTILLA_RETURN_IF_ERROR(CheckKeepsUp(successor, state_.options.max_transfer_lag));
+  if (successor.lacks_state()) {
+    return absl::UnavailableError("the replica on node " + ToString(successor.member().node) +
+                                  " is being repaired");
+  }
   // However few entries it lacks, that takes longer than anybody can wait.
   const bool needs_snapshot = successor.state() == Progress::State::kSnapshot ||
                               successor.match().next() < state_.log().first_index();

@@ -119,6 +119,11 @@ void Progress::OnHeard(ReadCounter counter) {
   heard_ = true;
 }
 
+void Progress::OnApplied(LogIndex applied) {
+  lacks_state_ = applied == HeartbeatResponse::kNoState;
+  applied_ = lacks_state_ ? LogIndex() : applied;
+}
+
 void Progress::OnLost() {
   answers_ = false;
   applied_ = LogIndex();

@@ -72,7 +72,10 @@ class Progress {
   ReadCounter acknowledged() const { return acknowledged_; }
   // What its state machine is known to contain. A restart loses what was not flushed.
   LogIndex applied() const { return applied_; }
-  void OnApplied(LogIndex applied) { applied_ = applied; }
+  void OnApplied(LogIndex applied);
+  // Both are false until it has answered a heartbeat, and while it waits for its first snapshot.
+  bool has_state() const { return !applied_.is_none(); }
+  bool lacks_state() const { return lacks_state_; }
   // For CheckQuorum: whether it was heard of since the last Forget.
   bool recently_active() const { return recently_active_; }
   void ForgetActivity() { was_active_ = std::exchange(recently_active_, false); }
@@ -105,6 +108,7 @@ class Progress {
 
   ReadCounter acknowledged_ = 0;
   LogIndex applied_;
+  bool lacks_state_ = false;
   bool recently_active_ = true;
   bool was_active_ = false;
   bool answers_ = false;

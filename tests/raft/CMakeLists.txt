@@ -42,6 +42,7 @@ flotilla_test(raft
     test_network.h
     transfer_test.cc
     well_formed_test.cc
+    without_state_test.cc
   DEPS
     flotilla::raft
 )

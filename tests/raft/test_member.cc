@@ -26,6 +26,8 @@ InitialState InitialFrom(ShardId group, const Member& self, const TestDisk& disk
   initial.snapshot = disk.snapshot;
   initial.entries = disk.entries;
   initial.applied = disk.state.applied;
+  initial.lacks_state = disk.lacks_state;
+  initial.lacks_payloads = disk.lacks_payloads;
   // A host does not read what it has applied already.
   for (Entry& entry : initial.entries) {
     if (entry.index <= initial.applied && entry.kind == EntryKind::kCommand) {

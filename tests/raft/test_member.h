@@ -34,6 +34,9 @@ struct TestDisk {
   SnapshotMeta snapshot;
   std::vector<Entry> entries;  // after the snapshot
   TestState state;             // as of the last flush; not before the snapshot
+  // The member starts as in InitialState.
+  bool lacks_state = false;
+  bool lacks_payloads = false;
 
   LogIndex last_index() const { return snapshot.index + entries.size(); }
   // None outside the log.
