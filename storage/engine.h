@@ -60,6 +60,10 @@ class StateReader {
   // For background scans. It reads the files even where their blocks are cached, and evicts none
   // of the rows that clients read.
   virtual std::unique_ptr<RowIterator> NewUncachedIterator() const { return NewIterator(); }
+  // Verifies what iterators do not read again, such as the indexes and filters of tables. Each call
+  // goes on with at most `files_max` more files, and returns whether the round is complete. The
+  // next call then begins another. One thread at a time may call it for the views of an engine.
+  virtual absl::StatusOr<bool> CheckIndexes(size_t /*files_max*/) const { return true; }
   // Like Engine::Checkpoint, for a view whose writes are all durable. The copy has exactly the
   // view's rows, and only EngineSource::OpenReadOnly may open it.
   virtual absl::StatusOr<std::string> SaveTo(Disk& /*disk*/, const std::string& /*dir*/) const {

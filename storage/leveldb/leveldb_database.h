@@ -2,10 +2,12 @@
 #ifndef FLOTILLA_STORAGE_LEVELDB_LEVELDB_DATABASE_H_
 #define FLOTILLA_STORAGE_LEVELDB_LEVELDB_DATABASE_H_
 
+#include <atomic>
 #include <memory>
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -28,6 +30,10 @@ struct LevelDBDatabase {
   std::unique_ptr<leveldb::DB> db;
 
   SkippedRows skipped;
+  // The tables that the current round of StateReader::CheckIndexes has yet to read.
+  std::vector<uint64_t> unchecked_tables;
+  // A table whose filter it has found damaged, or 0. A compaction makes the filter again.
+  std::atomic<uint64_t> table_without_filter = 0;
 
   const leveldb::Snapshot* TakeSnapshot() const;
   void Release(const leveldb::Snapshot* snapshot) const;

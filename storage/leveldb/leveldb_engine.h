@@ -99,6 +99,8 @@ class LevelDBEngine : public Engine {
   // Like CompactPart, but also rewrites those of the range's `tables` that it would leave alone.
   void CompactWholly(LevelDBDatabase& open, const std::string& from,
                      const std::optional<std::string>& end, const std::vector<uint64_t>& tables);
+  // Compacts the tables that have this key, down to the deepest.
+  void RewriteTable(LevelDBDatabase& open, const std::string& key);
   void CompactPart(LevelDBDatabase& open, const std::string& from,
                    const std::optional<std::string>& end);
   absl::Status BeginFlush(LevelDBDatabase& open) ABSL_EXCLUSIVE_LOCKS_REQUIRED(write_mu_);

@@ -104,22 +104,28 @@ bool LevelDBEngine::SkipsManyRows() const {
   const bool is_due = cost >= kLeastCompactionBytes &&
                       cost >= open->env->durability().filling_bytes() +
                                   open->env->plan().BytesToCompactKey(options_.table_bytes);
+  const bool lacks_filter = open != nullptr && open->table_without_filter != 0;
   database_mu_.Unlock();
-  return is_due;
+  return is_due || lacks_filter;
 }
 
 void LevelDBEngine::CompactSkippedRows() {
   MutexLock reclaiming(reclaim_mu_);
   const absl::StatusOr<std::shared_ptr<LevelDBDatabase>> open = database();
   if (!open.ok()) return;
+  const uint64_t without_filter = (*open)->table_without_filter.exchange(0);
   const std::string key = (*open)->skipped.TakeSample();
   // Faster reads are not worth a full disk.
   const uint64_t needed = options_.reserved_disk_bytes + options_.compaction_room_bytes +
                           2 * (*open)->env->plan().BytesToCompactKey(options_.table_bytes);
-  if (key.empty() || opener_.world.disk.FreeBytes(dir_).value_or(0) < needed) return;
+  if ((key.empty() && without_filter == 0) ||
+      opener_.world.disk.FreeBytes(dir_).value_or(0) < needed)
+    return;
   if (!CheckSpaceToCompact().ok() || !FlushBeforeCompaction(**open)) return;
   const absl::StatusOr<ManifestContents> contents = ReadTables(**open);
   if (!contents.ok()) return;
+  if (const auto table = contents->tables.find(without_filter); table != contents->tables.end())
+    return RewriteTable(**open, table->second.last_key);
   // Only the deepest table with the key can be left as it is. It may span the whole shard, so
   // the range is only that key.
   const auto depth = [&key](const auto& table) {
@@ -127,10 +133,17 @@ void LevelDBEngine::CompactSkippedRows() {
                      table.second.level);
   };
   const auto deepest = std::ranges::max_element(contents->tables, {}, depth);
-  if (deepest == contents->tables.end() || !depth(*deepest).first) return;
+  if (key.empty() || deepest == contents->tables.end() || !depth(*deepest).first) return;
   CompactWholly(**open, key, key, {deepest->first});
   // Reads have gone on skipping the same rows meanwhile.
   (*open)->skipped.TakeSample();
+}
+
+void LevelDBEngine::RewriteTable(LevelDBDatabase& open, const std::string& key) {
+  if (!ReserveSpaceToFlush(*open.env).ok()) return;
+  if (key != kAppliedKey && !Touch(open, key).ok()) return;
+  FlushAndWait(open);
+  CompactPart(open, key, key);
 }
 
 bool LevelDBEngine::FlushBeforeCompaction(LevelDBDatabase& open) {

@@ -73,6 +73,7 @@ class LevelDBEnv final : public leveldb::Env {
              DurableListener listener);
 
   const std::string& path() const { return dir_; }
+  Disk& disk() const { return world_.disk; }
 
   // --- What the engine tells and asks.
 

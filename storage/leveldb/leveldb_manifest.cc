@@ -22,12 +22,6 @@ struct Fragment {
   std::string_view data;
 };
 
-// LevelDB stores checksums masked, because it computes checksums over data that holds checksums.
-uint32_t MaskedCrc(std::string_view data) {
-  const uint32_t crc = Crc32c(data);
-  return ((crc >> 15) | (crc << 17)) + 0xa282ead8u;
-}
-
 // Walks the fragments of a log file; a bad fragment makes the rest of its block unreadable.
 class FragmentReader {
  public:
@@ -168,6 +162,11 @@ absl::Status ApplyEdit(std::string_view record, std::map<uint64_t, ManifestTable
 }
 
 }  // namespace
+
+uint32_t MaskedCrc(std::string_view data) {
+  const uint32_t crc = Crc32c(data);
+  return ((crc >> 15) | (crc << 17)) + 0xa282ead8u;
+}
 
 std::optional<std::string> ManifestContents::EndOfPart(std::string_view from,
                                                        uint64_t bytes) const {

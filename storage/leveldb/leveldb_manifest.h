@@ -16,6 +16,9 @@
 
 namespace flotilla::storage {
 
+// LevelDB stores checksums masked, because it computes checksums over data that holds checksums.
+uint32_t MaskedCrc(std::string_view data);
+
 // A length of a MANIFEST that is known to be synced. Encoded, it is the note of a DurablePoint
 // (docs/formats.md). An empty note is {0, 0}: nothing is known.
 struct ManifestPosition {

@@ -1,11 +1,14 @@
 #include "storage/leveldb/leveldb_reader.h"
 
+#include <set>
 #include <utility>
+#include <vector>
 
 #include "base/status_macros.h"
 #include "storage/empty_row_iterator.h"
 #include "storage/leveldb/leveldb_checkpoint.h"
 #include "storage/leveldb/leveldb_layouts.h"
+#include "storage/leveldb/leveldb_recovery.h"
 #include "storage/leveldb/leveldb_status.h"
 #include "storage/leveldb/memory_only.h"
 #include "storage/leveldb/memtable.h"
@@ -17,6 +20,25 @@ namespace {
 // A test's pool would run a compaction on this thread, which MemoryOnly does not allow.
 void SettleAfterRead(LevelDBDatabase& database) {
   if (!MemoryOnly::active()) database.pool.Settle();
+}
+
+// Returns the tables that a restart would need, and fails if it could not find them.
+absl::StatusOr<std::vector<uint64_t>> ListTables(LevelDBEnv& env) {
+  const LevelDBEnv::RemovalPause pause(env);
+  FLOTILLA_ASSIGN_OR_RETURN(
+      const DirState dir,
+      InspectLevelDBDir(env.disk(), env.path(), EncodeManifestPosition(env.manifest()),
+                        TableSizes::kKnown));
+  FLOTILLA_ASSIGN_OR_RETURN(const std::vector<std::string> names, env.disk().List(env.path()));
+  const std::set<std::string_view> present(names.begin(), names.end());
+  std::vector<uint64_t> tables;
+  for (const auto& [number, identity] : dir.tables) {
+    const std::string name = LevelDBTableName(number);
+    if (!present.contains(name))
+      return absl::DataLossError(JoinPath(env.path(), name) + " is gone");
+    tables.push_back(number);
+  }
+  return tables;
 }
 
 class LevelDBRowIterator : public RowIterator {
@@ -124,6 +146,26 @@ LevelDBView::~LevelDBView() { database_->Release(snapshot_); }
 
 absl::StatusOr<std::optional<std::string>> LevelDBView::Get(std::string_view key) const {
   return GetRow(*database_, snapshot_, key);
+}
+
+absl::StatusOr<bool> LevelDBView::CheckIndexes(size_t files_max) const {
+  LevelDBEnv& env = *database_->env;
+  std::vector<uint64_t>& tables = database_->unchecked_tables;
+  if (tables.empty()) {
+    FLOTILLA_ASSIGN_OR_RETURN(tables, ListTables(env));
+  }
+  for (; files_max > 0 && !tables.empty(); --files_max) {
+    const uint64_t table = tables.back();
+    tables.pop_back();
+    const std::string path = JoinPath(env.path(), LevelDBTableName(table));
+    // A compaction may have replaced the table since the round began, but not during the check.
+    const LevelDBEnv::RemovalPause pause(env);
+    const absl::StatusOr<bool> has_filter = CheckLevelDBIndex(env.disk(), path);
+    if (absl::IsNotFound(has_filter.status())) continue;
+    if (!has_filter.ok()) return Annotate(has_filter.status(), path);
+    if (!*has_filter) database_->table_without_filter = table;
+  }
+  return tables.empty();
 }
 
 // The tables keep every row that an open snapshot sees. A copy that takes the snapshot's sequence

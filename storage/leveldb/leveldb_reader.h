@@ -22,6 +22,7 @@ class LevelDBView : public StateReader {
   absl::StatusOr<std::optional<std::string>> Get(std::string_view key) const override;
   std::unique_ptr<RowIterator> NewIterator() const override;
   std::unique_ptr<RowIterator> NewUncachedIterator() const override;
+  absl::StatusOr<bool> CheckIndexes(size_t files_max) const override;
   absl::StatusOr<std::string> SaveTo(Disk& disk, const std::string& dir) const override;
 
  private:

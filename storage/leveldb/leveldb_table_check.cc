@@ -8,9 +8,11 @@
 #include "base/crc32c.h"
 #include "base/status_macros.h"
 #include "leveldb/env.h"
+#include "leveldb/filter_policy.h"
 #include "leveldb/iterator.h"
 #include "leveldb/options.h"
 #include "leveldb/table.h"
+#include "storage/leveldb/leveldb_manifest.h"
 #include "storage/leveldb/leveldb_status.h"
 
 namespace flotilla::storage {
@@ -32,6 +34,33 @@ class TableFile final : public leveldb::RandomAccessFile {
 
  private:
   const File& file_;
+};
+
+// LevelDB reads a table's filter when it opens the table, but ignores any error in it. So this file
+// verifies the checksum of each block by itself.
+class VerifyingFile final : public leveldb::RandomAccessFile {
+ public:
+  VerifyingFile(const File& file, uint64_t size) : file_(file), size_(size) {}
+
+  leveldb::Status Read(uint64_t offset, size_t size, leveldb::Slice* result,
+                       char* scratch) const override {
+    constexpr size_t kChecksumBytes = 4;
+    leveldb::Status read = file_.Read(offset, size, result, scratch);
+    const bool is_footer = offset + size == size_;
+    if (read.ok() && !is_footer &&
+        LoadFixed32(scratch + size - kChecksumBytes) !=
+            MaskedCrc({scratch, size - kChecksumBytes})) {
+      read = leveldb::Status::Corruption("the index has a wrong checksum");
+    }
+    is_sound_ &= read.ok();
+    return read;
+  }
+  bool is_sound() const { return is_sound_; }
+
+ private:
+  const TableFile file_;
+  const uint64_t size_;
+  mutable bool is_sound_ = true;
 };
 
 // Calls `visit` with an iterator at the first row. Each block is checked when it is entered.
@@ -95,6 +124,20 @@ absl::Status CheckSameTable(const TableIdentity& found, const TableIdentity& exp
   }
   if (found.first_key_crc32c == expected.first_key_crc32c) return absl::OkStatus();
   return absl::DataLossError(path + " is damaged or was replaced: it begins with another key");
+}
+
+absl::StatusOr<bool> CheckLevelDBIndex(Disk& disk, const std::string& path) {
+  FLOTILLA_ASSIGN_OR_RETURN(const std::unique_ptr<File> file, disk.Open(path, OpenMode::kReadOnly));
+  FLOTILLA_ASSIGN_OR_RETURN(const uint64_t size, file->Size());
+  VerifyingFile readable(*file, size);
+  // Only its name matters here.
+  const std::unique_ptr<const leveldb::FilterPolicy> filter(leveldb::NewBloomFilterPolicy(1));
+  leveldb::Options options;
+  options.filter_policy = filter.get();
+  leveldb::Table* opened = nullptr;
+  FLOTILLA_RETURN_IF_ERROR(FromLevelDB(leveldb::Table::Open(options, &readable, size, &opened)));
+  const std::unique_ptr<leveldb::Table> table(opened);
+  return readable.is_sound();
 }
 
 absl::Status CheckLevelDBTable(Disk& disk, const std::string& path) {

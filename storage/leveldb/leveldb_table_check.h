@@ -32,6 +32,9 @@ absl::StatusOr<TableIdentity> IdentifyTable(const File& file, const std::string&
 absl::Status CheckSameTable(const TableIdentity& found, const TableIdentity& expected,
                             const std::string& path);
 
+// Returns whether its filter is sound, which LevelDB can do without. kDataLoss when its index is
+// not.
+absl::StatusOr<bool> CheckLevelDBIndex(Disk& disk, const std::string& path);
 // Reads all of it and compares the checksums of its blocks. kDataLoss when one is wrong.
 absl::Status CheckLevelDBTable(Disk& disk, const std::string& path);
 

@@ -45,6 +45,12 @@ class WatchedView : public storage::StateReader {
   std::unique_ptr<storage::RowIterator> NewIterator() const override {
     return view_->NewIterator();
   }
+  std::unique_ptr<storage::RowIterator> NewUncachedIterator() const override {
+    return view_->NewUncachedIterator();
+  }
+  absl::StatusOr<bool> CheckIndexes(size_t files_max) const override {
+    return view_->CheckIndexes(files_max);
+  }
   absl::StatusOr<std::string> SaveTo(Disk& disk, const std::string& dir) const override {
     return view_->SaveTo(disk, dir);
   }
