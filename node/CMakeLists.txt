@@ -48,6 +48,7 @@ flotilla_library(node
     placement/step_end.cc
     replica/leader_maintenance.cc
     replica/replica.cc
+    replica/replica_repair.cc
     replica/replica_report.cc
     replica/snapshot_installer.cc
     replica/log/backup_readers.cc
@@ -71,6 +72,7 @@ flotilla_library(node
     replica/start/replica_keeping.cc
     replica/start/replica_reopen.cc
     replica/start/replica_start.cc
+    replica/start/table_check.cc
     requests/divided_get.cc
     requests/forwarder.cc
     requests/freshness.cc
@@ -155,6 +157,7 @@ flotilla_library(node
     peer/outbox.h
     peer/peer_clocks.h
     peer/relaying_transport.h
+    peer/repair_messages.h
     peer/request_codec.h
     peer/scrub_messages.h
     peer/shard_order.h
@@ -173,6 +176,7 @@ flotilla_library(node
     replica/apply_queue.h
     replica/leader_maintenance.h
     replica/replica.h
+    replica/replica_repair.h
     replica/snapshot_installer.h
     replica/log/backup_readers.h
     replica/log/log_trimmer.h
@@ -198,6 +202,7 @@ flotilla_library(node
     replica/start/replica_keeping.h
     replica/start/replica_reopen.h
     replica/start/replica_start.h
+    replica/start/table_check.h
     requests/divided_get.h
     requests/forwarder.h
     requests/freshness.h

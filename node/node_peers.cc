@@ -35,6 +35,20 @@ void DeliverSnapshotItem(ReplicaTable& replicas, PeerItem& item) {
   }
 }
 
+void DeliverRepairItem(ReplicaTable& replicas, NodeId from, PeerItem& item) {
+  const auto repair_of = [&](const auto& sent) {
+    Replica* const replica = sent.from.node == from ? replicas.Find(sent.group) : nullptr;
+    return replica == nullptr ? nullptr : &replica->repair();
+  };
+  if (const auto* copy = std::get_if<CopyRequest>(&item)) {
+    if (auto* repair = repair_of(*copy)) repair->OnCopyRequest(*copy);
+  } else if (const auto* request = std::get_if<EntryRequest>(&item)) {
+    if (auto* repair = repair_of(*request)) repair->OnEntryRequest(*request);
+  } else if (auto* answer = std::get_if<EntryAnswer>(&item)) {
+    if (auto* repair = repair_of(*answer)) repair->OnEntryAnswer(std::move(*answer));
+  }
+}
+
 }  // namespace
 
 void NodeImpl::OnJoined() {
@@ -256,6 +270,7 @@ void NodeImpl::Deliver(NodeId from, PeerItem item) {
     broadcaster_.OnAnswer(from, std::move(*heard));
   } else {
     DeliverSnapshotItem(*replicas_, item);
+    DeliverRepairItem(*replicas_, from, item);
     DeliverReading(from, item);
   }
 }

@@ -43,10 +43,9 @@ void ReplicaTable::Open(const storage::Recovery& recovery) {
       context_.env.logger.Error(
           "replica_failed",
           {{"shard", group.group}, {"error", std::string(StdView(start.status().message()))}});
-      Failed(group.group, {.replica = group.replica,
-                           .generations = spared[group.group],
-                           .why = start.status(),
-                           .retry_at = {}});
+      failed_[group.group] = {
+          .replica = group.replica, .generations = spared[group.group], .why = start.status()};
+      PutOffReopening(group.group);
       continue;
     }
     Run(*std::move(start));
@@ -73,6 +72,13 @@ void ReplicaTable::Run(ReplicaStart start) {
   context_.env.logger.Info(
       "replica_started",
       {{"shard", shard}, {"replica", start.raft.self.replica}, {"applied", start.raft.applied}});
+  if (start.raft.lacks_state) {
+    const absl::Status damage = ReplicaRepair::DamageOf(start);
+    context_.env.logger.Error(
+        "replica_failed", {{"shard", shard}, {"error", std::string(StdView(damage.message()))}});
+    // Damage that passes the check of the tables, and stops the replica again, waits ever longer.
+    start.check_tables_at = reopen_backoffs_[shard].Failed(context_.env.clock.Now());
+  }
   running_[shard] = Replica::Create(std::move(start), context_);
   by_shard_[shard] = running_[shard].get();
   context_.retries.Wake();
@@ -153,26 +159,29 @@ void ReplicaTable::OnFailed(ShardId shard, ReplicaId replica) {
   if (const auto cause = it->second->KeepCause()) return Keep(shard, *cause, /*is_removed=*/false);
   const absl::Status why = it->second->failure();
   if (!IsTransient(why)) return;
+  if (it->second->restart_with().has_value()) {
+    const absl::Status table_damage = *StopRunning(shard, why)->restart_with();
+    failed_.at(shard).table_damage = table_damage;
+    return;
+  }
   // The engine spaces out the jobs that run out of space, and reads must not wait for that.
   if (context_.LacksSpace()) reopen_backoffs_.erase(shard);
   StopRunning(shard, why);
+  PutOffReopening(shard);
 }
 
 std::shared_ptr<Replica> ReplicaTable::StopRunning(ShardId shard, const absl::Status& why) {
   std::shared_ptr<Replica> replica = std::move(running_.extract(shard).mapped());
   by_shard_.erase(shard);
-  Failed(shard, {.replica = replica->self().replica,
-                 .generations = {replica->installer().generation(),
-                                 replica->installer().next_generation()},
-                 .why = why,
-                 .retry_at = {}});
+  failed_[shard] = {
+      .replica = replica->self().replica,
+      .generations = {replica->installer().generation(), replica->installer().next_generation()},
+      .why = why};
   return replica;
 }
 
-void ReplicaTable::Failed(ShardId shard, FailedReplica failed) {
-  FLOTILLA_CHECK(!running_.contains(shard));
-  failed.retry_at = reopen_backoffs_[shard].Failed(context_.env.clock.Now());
-  failed_[shard] = std::move(failed);
+void ReplicaTable::PutOffReopening(ShardId shard) {
+  failed_.at(shard).retry_at = reopen_backoffs_[shard].Failed(context_.env.clock.Now());
 }
 
 void ReplicaTable::ReopenFailed() {
@@ -184,21 +193,20 @@ void ReplicaTable::ReopenFailed() {
     if (context_.retired.IsOpen(context_.dir.ShardPath(shard))) continue;
     if (!starting_.emplace(shard, nullptr).second) continue;
     starting_[shard] = ReopenReplica(
-        shard, context_,
-        lifetime_.Guard(
-            [this, id = shard, again = failed](absl::StatusOr<ReplicaStart> start) mutable {
-              starting_.erase(id);
-              if (start.ok()) {
-                failed_.erase(id);
-                Run(*std::move(start));
-                return;
-              }
-              context_.env.logger.Error(
-                  "replica_reopen_failed",
-                  {{"shard", id}, {"error", std::string(StdView(start.status().message()))}});
-              again.why = start.status();
-              Failed(id, std::move(again));
-            }));
+        shard, failed.table_damage, context_,
+        lifetime_.Guard([this, id = shard](absl::StatusOr<ReplicaStart> start) {
+          starting_.erase(id);
+          if (start.ok()) {
+            failed_.erase(id);
+            Run(*std::move(start));
+            return;
+          }
+          context_.env.logger.Error(
+              "replica_reopen_failed",
+              {{"shard", id}, {"error", std::string(StdView(start.status().message()))}});
+          failed_.at(id).why = start.status();
+          PutOffReopening(id);
+        }));
   }
 }
 

@@ -29,7 +29,9 @@ class ReplicaTable {
     std::vector<Generation> generations;
     absl::Status why;
     // If IsTransient(why), the replica is opened again from this time on.
-    MonoTime retry_at;
+    MonoTime retry_at{};
+    // If this is an error, it is opened without its tables.
+    absl::Status table_damage{};
   };
   struct Port {
     // Stops the node.
@@ -113,7 +115,7 @@ class ReplicaTable {
   std::shared_ptr<Replica> StopRunning(ShardId shard, const absl::Status& why);
   void Found(const sharding::ShardDescriptor& shard);
   void CreateEmpty(ShardId shard, ReplicaId replica);
-  void Failed(ShardId shard, FailedReplica failed);
+  void PutOffReopening(ShardId shard);
   void WriteTombstone(ShardId shard, ReplicaId replica, const std::vector<Generation>& generations);
   void RemoveStates(ShardId shard, const std::vector<Generation>& generations);
   // Whether the shard's replica has failed, be it closed or still running.

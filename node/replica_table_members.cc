@@ -147,10 +147,8 @@ void ReplicaTable::AskAboutReplicas() {
   // After an outage all replicas are leaderless, so in a large cluster the peers take turns.
   const size_t asked = std::min(peers.size(), kPeersAskedAtOnce);
   const size_t first = std::exchange(next_peer_asked_, next_peer_asked_ + asked);
-  // Only damage asks for a successor: whatever else keeps a replica from running, its state is
-  // whole.
-  const auto ask_about = [&](ShardId shard, const raft::Member& member, const absl::Status& why) {
-    if (absl::IsDataLoss(why)) {
+  const auto ask_about = [&](ShardId shard, const raft::Member& member, bool must_be_replaced) {
+    if (must_be_replaced) {
       const RepairRequest request{.group = shard, .failed = member};
       for (const NodeId peer : peers) context_.outbox.Add(peer, request);
       return;
@@ -164,7 +162,7 @@ void ReplicaTable::AskAboutReplicas() {
   };
   for (const auto& [shard, failed] : failed_) {
     if (!keeping_.contains(shard))
-      ask_about(shard, {context_.options.node, failed.replica}, failed.why);
+      ask_about(shard, {context_.options.node, failed.replica}, absl::IsDataLoss(failed.why));
   }
   for (const auto& [shard, replica] : running_) {
     // The map cannot show another side of the metadata shard, so its leader keeps looking for one.
@@ -172,13 +170,13 @@ void ReplicaTable::AskAboutReplicas() {
       replica->history_check().Introduce(peers[random_.Below(peers.size())]);
     }
     if (replica->HasLeader() && !MayHaveAnotherSide(*replica)) continue;
-    ask_about(shard, replica->self(), replica->failure());
+    ask_about(shard, replica->self(), replica->MustBeReplaced());
   }
   ForEachChild([&](const Child& child) {
     if (child.history.empty() || !child.has_been_leaderless) return;
     // It may stem from a split that its parent's group has lost.
     for (const kv::ShardOrigin& origin : child.origins) {
-      ask_about(origin.parent, {context_.options.node, ReplicaId()}, absl::OkStatus());
+      ask_about(origin.parent, {context_.options.node, ReplicaId()}, /*must_be_replaced=*/false);
     }
   });
 }

@@ -268,6 +268,13 @@ Error ShardLocator::NoReplica(const Target& target, std::string_view key) const 
   const auto failed =
       target.shard.is_none() ? replicas_.failed().begin() : replicas_.failed().find(target.shard);
   if (failed != replicas_.failed().end()) return ReplicaFailed(failed->second.why);
+  // One that runs without state does not know its slots.
+  const sharding::MappedShard* const mapped = Mapped(target, key);
+  for (const auto& [shard, replica] : replicas_.running()) {
+    const bool may_own = mapped == nullptr || mapped->claim.descriptor.shard == shard;
+    if (target.shard.is_none() && may_own && replica->HasFailed())
+      return ReplicaFailed(replica->failure());
+  }
   if (replicas_.IsStartingAny()) return NotReady("its replicas are being written");
   return Elsewhere(target, key);
 }

@@ -55,6 +55,8 @@ struct ReplicaStatus {
   double requests_per_second = 0;  // served by this replica, over the last seconds
   bool failed = false;
   std::string failure;
+  // It has failed, but runs without state, and so counts for the majority (decision 56).
+  bool still_votes = false;
   // The replica leads, and the rows of the shard's replicas are known to differ.
   bool divergent = false;
   ClusterId restored_from;  // none unless the shard was filled from a backup

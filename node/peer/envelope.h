@@ -24,6 +24,7 @@
 #include "node/peer/log_history.h"
 #include "node/peer/metadata_messages.h"
 #include "node/peer/peer_clocks.h"
+#include "node/peer/repair_messages.h"
 #include "node/peer/scrub_messages.h"
 #include "node/peer/shard_order.h"
 #include "raft/messages.h"
@@ -70,19 +71,25 @@ struct SnapshotOffer {
   ShardId group;
   Ancestors ancestors{};  // of the copy, the sender included
   LogHistory history{};   // of the sender's log
+  // A majority of the voters, without the receiver, has applied all that the snapshot has.
+  bool may_drop_tables = false;
 
   static constexpr uint8_t kPlain = 8;
   static constexpr uint8_t kWithAncestors = 30;
   static constexpr uint8_t kWithHistory = 61;
-  static constexpr uint8_t kTags[] = {kPlain, kWithAncestors, kWithHistory};
+  static constexpr uint8_t kMayDropTables = 65;
+  static constexpr uint8_t kTags[] = {kPlain, kWithAncestors, kWithHistory, kMayDropTables};
   uint8_t tag() const {
+    if (may_drop_tables) return kMayDropTables;
     if (!history.empty()) return kWithHistory;
     return ancestors.has_value() ? kWithAncestors : kPlain;
   }
   static void Fields(auto& self, auto& codec) {
     codec(self.transfer, self.group, self.from, self.to, self.term, self.manifest);
     if (codec.Has(kWithAncestors)) AncestorsFields(self.ancestors, codec);
-    if (codec.Has(kWithHistory)) HistoryFields(self.ancestors, self.history, codec);
+    codec.Implied(self.may_drop_tables, codec.Has(kMayDropTables));
+    if (codec.Has(kWithHistory) || self.may_drop_tables)
+      HistoryFields(self.ancestors, self.history, codec);
   }
 };
 struct SnapshotData {
@@ -209,7 +216,8 @@ using PeerItem =
                  SnapshotOffer, SnapshotData, SnapshotAnswer, RepairRequest, MembershipQuestion,
                  MembershipAnswer, SplitPreparationRequest, SplitPreparationAnswer, MetadataReport,
                  MetadataUpdate, ShardOrder, DigestReport, ScrubVerdict, ClockQuestion, ClockAnswer,
-                 DiskReport, WriteLimit, Broadcast, BroadcastAnswer, ProgressReport, HistoryReport>;
+                 DiskReport, WriteLimit, Broadcast, BroadcastAnswer, ProgressReport, HistoryReport,
+                 CopyRequest, EntryRequest, EntryAnswer>;
 
 // Collects items, and packs heartbeats and their replies, of which there is one per group,
 // together.

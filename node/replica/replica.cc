@@ -9,6 +9,7 @@
 #include "base/status_macros.h"
 #include "kv/cluster_version.h"
 #include "node/api/errors.h"
+#include "raft/quorum.h"
 
 namespace flotilla::node {
 
@@ -58,8 +59,13 @@ Scrubber::Port ScrubberPort(ReplicaShared& shared, ReplicaWrites& writes,
 }  // namespace
 
 std::shared_ptr<Replica> Replica::Create(ReplicaStart start, ReplicaContext& context) {
+  const bool is_contradicted = start.is_contradicted;
   std::shared_ptr<Replica> replica(new Replica(std::move(start), context));
   replica->shared_.lifetime = replica;
+  if (is_contradicted) {
+    replica->FailAndKeep(storage::KeepCause::kContradicted,
+                         "its log has overwritten an entry that its tables contain");
+  }
   return replica;
 }
 
@@ -72,7 +78,9 @@ Replica::Replica(ReplicaStart start, ReplicaContext& context)
               .applier = Applier(start.raft.group, std::move(start.state), context.env.sequences,
                                  context.env.executor, std::bind_front(&Replica::OnDurable, this),
                                  context.retired),
-              .fail = std::bind_front(&Replica::Fail, this)},
+              .damage = ReplicaRepair::DamageOf(start),
+              .fail = std::bind_front(&Replica::OnEngineFailed, this),
+              .restart = std::bind_front(&Replica::Restart, this)},
       requests_(shared_, start.seed, start.split_at),
       membership_(shared_),
       sender_(
@@ -82,8 +90,9 @@ Replica::Replica(ReplicaStart start, ReplicaContext& context)
             shared_.core.SnapshotFinished(to, term, ok, index);
           },
           [this](const absl::Status& why) {
-            Fail(Annotate(why, "cannot read the state for a snapshot"));
-          }),
+            OnEngineFailed(Annotate(why, "cannot read the state for a snapshot"));
+          },
+          std::bind_front(&Replica::CanSpare, this)),
       trimmer_(shared_, sender_, start.raft.snapshot.index),
       splitter_(shared_, requests_.writes(), membership_, trimmer_),
       scrubber_(
@@ -91,15 +100,18 @@ Replica::Replica(ReplicaStart start, ReplicaContext& context)
           ScrubberPort(shared_, requests_.writes(), std::bind_front(&Replica::OnOutvoted, this))),
       installer_(shared_, requests_, membership_, history_check_, trimmer_, splitter_, maintenance_,
                  start.generation),
+      repair_(shared_, history_check_, trimmer_, sender_, installer_, start),
       saved_commit_(shared_.core.commit()) {
   shared_.copy_history = std::move(start.copy_history);
   shared_.commit_in_history = shared_.core.commit();
   if (HasState()) shared_.applied = shared_.applier.state();
+  trimmer_.DropUnreadable(start.lost_but_applied);
   if (context.host.MustAbstain(shared_.shard)) Abstain(/*was_resumed=*/false);
 }
 
 void Replica::Receive(raft::Message message) {
-  if (!shared_.phase.is_running() || !history_check_.Admits(message)) return;
+  if (!shared_.phase.is_running() || !history_check_.Admits(message) || !repair_.Admits(message))
+    return;
   const auto& body = message.body;
   const bool is_routine = std::holds_alternative<raft::Heartbeat>(body) ||
                           std::holds_alternative<raft::HeartbeatResponse>(body) ||
@@ -196,7 +208,8 @@ void Replica::Tick() {
   membership_.ContinueRepairs();
   splitter_.Tick();
   maintenance_.ProposeWhenDue(LeaderMaintenance::kTick);
-  if (!shared_.phase.has_failed()) scrubber_.Tick();
+  if (!HasFailed()) scrubber_.Tick();
+  repair_.Tick();
   context_.host.RequestTurn(shared_.shard);
 }
 
@@ -321,7 +334,10 @@ void Replica::ApplyAndRead() {
 }
 
 void Replica::CarryOut(raft::Outputs outputs) {
-  if (outputs.persist.has_value()) history_check_.OnAppend(outputs.persist->entries);
+  if (outputs.persist.has_value() && !outputs.persist->entries.empty()) {
+    history_check_.OnAppend(outputs.persist->entries);
+    repair_.OnAppend(outputs.persist->entries.front().index);
+  }
   shared_.commit_in_history = shared_.core.commit();
   if (outputs.role_change.has_value()) OnRoleChange(*outputs.role_change);
   for (const raft::Message& message : outputs.messages) history_check_.Send(message);
@@ -335,7 +351,20 @@ void Replica::CarryOut(raft::Outputs outputs) {
     requests_.reads().OnReadReady(ready);
   }
   for (const raft::FetchRequest& fetch : outputs.fetches) Fetch(fetch);
+  if (shared_.IsDamaged()) return;
   for (const raft::SnapshotRequest& request : outputs.snapshots) sender_.Start(request);
+}
+
+bool Replica::CanSpare(const raft::Member& member, LogIndex index) const {
+  if (!IsLeader() || !context_.RepairsInPlace()) return false;
+  const raft::RaftStatus status = shared_.core.Status();
+  return raft::IsQuorum(status.configuration, [&](ReplicaId voter) {
+    const auto has_applied = [&](const raft::PeerProgress& peer) {
+      return peer.member.replica == voter && peer.recently_active && peer.applied >= index;
+    };
+    return voter != member.replica &&
+           (voter == shared_.self.replica || std::ranges::any_of(status.peers, has_applied));
+  });
 }
 
 void Replica::Persist(raft::PersistRequest request) {
@@ -391,7 +420,7 @@ void Replica::OnApplied(absl::StatusOr<Applier::Applied> applied) {
   shared_.phase.EndApply();
   context_.metrics.apply.Observe(shared_.Now() - shared_.apply_started);
   if (!applied.ok()) {
-    Fail(Annotate(applied.status(), "cannot apply"));
+    OnEngineFailed(Annotate(applied.status(), "cannot apply"));
     return;
   }
   // The state advances entry by entry, and only over committed ones.
@@ -449,32 +478,54 @@ void Replica::Fetch(const raft::FetchRequest& request, int attempt) {
   ++outstanding_fetches_;
   context_.log.ReadEntries(
       shared_.shard, request.first, request.last, request.max_bytes,
-      shared_.Alive([this, request, attempt](absl::StatusOr<std::vector<raft::Entry>> entries) {
-        FLOTILLA_CHECK_GT(outstanding_fetches_, size_t{0});
-        --outstanding_fetches_;
-        if (absl::IsDataLoss(entries.status())) {
-          // A disk may fail one read and not the next; entries that stay unreadable are lost.
-          if (attempt < kFetchAttempts) {
-            Fetch(request, attempt + 1);
-          } else {
-            Fail(Annotate(entries.status(), "cannot read the log back"));
-          }
-          return;
-        }
-        // Missing entries were compacted or overwritten. The core finds out what its peer needs
-        // now.
-        shared_.core.EntriesFetched(entries.ok() ? *std::move(entries)
-                                                 : std::vector<raft::Entry>());
-        shared_.RequestTurn();
-      }));
+      shared_.Alive(std::bind_front(&Replica::OnFetched, this, request, attempt)));
+}
+
+void Replica::OnFetched(const raft::FetchRequest& request, int attempt,
+                        absl::StatusOr<std::vector<raft::Entry>> entries) {
+  FLOTILLA_CHECK_GT(outstanding_fetches_, size_t{0});
+  --outstanding_fetches_;
+  if (absl::IsDataLoss(entries.status())) {
+    // A disk may fail one read and not the next, and the damage may lie in a later entry.
+    if (attempt < kFetchAttempts) return Fetch({request.first, request.first, 0}, attempt + 1);
+    context_.env.logger.Error(
+        "log_entries_unreadable",
+        {{"shard", shared_.shard}, {"error", std::string(StdView(entries.status().message()))}});
+    trimmer_.DropUnreadable(request.first);
+  }
+  // Missing entries were compacted, overwritten or lost. The core finds out what its peer needs
+  // now.
+  shared_.core.EntriesFetched(entries.ok() ? *std::move(entries) : std::vector<raft::Entry>());
+  shared_.RequestTurn();
+}
+
+void Replica::OnEngineFailed(const absl::Status& why) {
+  if (shared_.phase.has_failed()) return;
+  // The error may be that of a state that a snapshot has replaced, and a new start will tell.
+  if (absl::IsDataLoss(why) && context_.RepairsInPlace())
+    return Restart(shared_.phase.is_installing() ? absl::OkStatus() : why);
+  Fail(why);
+}
+
+void Replica::Restart(const absl::Status& table_damage) {
+  if (shared_.phase.has_failed()) return;
+  // Without its tables, the next start knows only this commit index.
+  SaveCommit();
+  restart_with_ = table_damage;
+  const absl::Status& cause = table_damage.ok() ? shared_.damage : table_damage;
+  Stop(absl::UnavailableError(cause.ok() ? "it is starting again" : cause.message()));
 }
 
 void Replica::Fail(const absl::Status& why) {
   if (shared_.phase.has_failed()) return;
-  shared_.phase.Fail(why);
-  shared_.core.StepDown();
   context_.env.logger.Error(
       "replica_failed", {{"shard", shared_.shard}, {"error", std::string(StdView(why.message()))}});
+  Stop(why);
+}
+
+void Replica::Stop(const absl::Status& why) {
+  shared_.phase.Fail(why);
+  shared_.core.StepDown();
   sender_.AbortAll();
   splitter_.DropDraft();
   FailAll(ReplicaFailed(why));
@@ -496,7 +547,9 @@ void Replica::FailAsSuspect(std::string_view why) {
 
 void Replica::OnOutvoted(bool is_damaged) {
   // A snapshot is about to replace the rows that were judged.
-  if (!shared_.phase.is_running()) return;
+  if (!shared_.phase.is_running() || shared_.IsDamaged()) return;
+  if (is_damaged && context_.RepairsInPlace())
+    return Restart(absl::DataLossError("a scrub has found its tables damaged"));
   constexpr std::string_view kWhy = "its rows differ from the majority's; it must be replaced";
   // Rows with sound checksums may be the right ones.
   is_damaged ? FailAsSuspect(kWhy) : FailAndKeep(storage::KeepCause::kOutvoted, kWhy);

@@ -6,12 +6,13 @@
 //                          '--committed--> applier --ApplyDone--> answers
 //
 // The replica delegates the rest to its parts: ReplicaRequests, ReplicaMembership, HistoryCheck,
-// LogTrimmer, ShardSplitter, LeaderMaintenance, Scrubber, SnapshotSender, SnapshotInstaller and
-// BackupReaders. ReplicaShared holds their common state, including the ReplicaPhase. They all reach
-// the node through ReplicaHost.
+// LogTrimmer, ShardSplitter, LeaderMaintenance, Scrubber, SnapshotSender, SnapshotInstaller,
+// ReplicaRepair and BackupReaders. ReplicaShared holds their common state, including the
+// ReplicaPhase. They all reach the node through ReplicaHost.
 //
 // ReplicaTable owns the replica, and calls it on the node's executor. After an error that it cannot
-// handle, the replica enters the failed phase and tells its host.
+// handle, the replica enters the failed phase and tells its host. If its tables are damaged, the
+// host starts another Replica without state in its place, which votes but serves nothing.
 #ifndef FLOTILLA_NODE_REPLICA_REPLICA_H_
 #define FLOTILLA_NODE_REPLICA_REPLICA_H_
 
@@ -29,6 +30,7 @@
 #include "node/replica/log/log_trimmer.h"
 #include "node/replica/members/history_check.h"
 #include "node/replica/members/replica_membership.h"
+#include "node/replica/replica_repair.h"
 #include "node/replica/serving/replica_requests.h"
 #include "node/replica/shared/replica_shared.h"
 #include "node/replica/snapshot_installer.h"
@@ -58,6 +60,7 @@ class Replica {
   // As Node::Scrub.
   absl::StatusOr<ScrubProgress> Scrub(LogIndex after);
   SnapshotInstaller& installer() { return installer_; }
+  ReplicaRepair& repair() { return repair_; }
   BackupSource& backups() { return backups_; }
   PinnedViews& views() { return shared_.applier.views(); }
 
@@ -102,10 +105,16 @@ class Replica {
   uint64_t revision() const { return shared_.applied.revision; }
   const kv::Limits& limits() const { return shared_.applied.limits; }
   const raft::Configuration& configuration() const { return shared_.core.configuration(); }
-  bool HasFailed() const { return shared_.phase.has_failed(); }
-  // OK unless the replica has failed.
-  const absl::Status& failure() const { return shared_.phase.failure(); }
-  const std::vector<kv::ShardOrigin>& origins() const { return shared_.applied.origins; }
+  // Whether it has stopped, or runs without state.
+  bool HasFailed() const { return !failure().ok(); }
+  const absl::Status& failure() const { return shared_.failure(); }
+  // Whether it has stopped for good.
+  bool MustBeReplaced() const { return absl::IsDataLoss(shared_.phase.failure()); }
+  // Set if it has stopped in order to start again at once, as in ReplicaShared::restart.
+  const std::optional<absl::Status>& restart_with() const { return restart_with_; }
+  const std::vector<kv::ShardOrigin>& origins() const {
+    return shared_.IsDamaged() ? shared_.copy_history.origins : shared_.applied.origins;
+  }
   CommittedLog Committed() const { return shared_.Committed(); }
   const LogHistory& log_history() const { return shared_.copy_history.log; }
   // Why its state must be kept when the replica ends, if it must.
@@ -135,7 +144,13 @@ class Replica {
   bool ShouldDelayApply();
   void OnApplied(absl::StatusOr<Applier::Applied> applied);
   void OnDurable(storage::DurablePoint point);
+  void OnFetched(const raft::FetchRequest& request, int attempt,
+                 absl::StatusOr<std::vector<raft::Entry>> entries);
+  bool CanSpare(const raft::Member& member, LogIndex index) const;
+  void OnEngineFailed(const absl::Status& why);
+  void Restart(const absl::Status& table_damage);
   void Fail(const absl::Status& why);
+  void Stop(const absl::Status& why);
   void FailAndKeep(storage::KeepCause cause, std::string_view why);
   void FailAsSuspect(std::string_view why);
   void OnOutvoted(bool is_damaged);
@@ -151,6 +166,7 @@ class Replica {
   LeaderMaintenance maintenance_{shared_, requests_, splitter_};
   Scrubber scrubber_;
   SnapshotInstaller installer_;
+  ReplicaRepair repair_;
   BackupReaders backups_{shared_, trimmer_};
 
   ApplyQueue apply_queue_;
@@ -159,6 +175,7 @@ class Replica {
   // The first one that a leader has confirmed to this process, or none.
   LogIndex first_read_index_;
   std::optional<storage::KeepCause> keep_cause_;
+  std::optional<absl::Status> restart_with_;
   // The commit index that the log has been given, and the one at the last tick.
   LogIndex saved_commit_;
   LogIndex commit_at_tick_;

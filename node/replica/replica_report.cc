@@ -59,7 +59,14 @@ ReplicaStatus Replica::Status() const {
   status.pending_writes = requests_.pending_writes();
   status.pending_reads = requests_.pending_reads();
   status.requests_per_second = requests_.per_second();
-  status.failed = shared_.phase.has_failed();
+  status.failed = HasFailed();
+  status.still_votes = shared_.IsDamaged() && !shared_.phase.has_failed();
+  // A leader without state serves nobody, so operators and clients must not take it for one.
+  if (shared_.IsDamaged()) {
+    status.raft.role = raft::Role::kFollower;
+    status.raft.leader = {};
+    status.raft.peers.clear();
+  }
   status.divergent = scrubber_.ReportsDivergence();
   status.contradicted_by = history_check_.contradicted_by();
   status.failure = std::string(StdView(failure().message()));

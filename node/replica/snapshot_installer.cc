@@ -34,12 +34,23 @@ SnapshotInstaller::SnapshotInstaller(ReplicaShared& shared, ReplicaRequests& req
       trimmer_(trimmer),
       splitter_(splitter),
       maintenance_(maintenance),
-      receiver_(shared.shard, shared.context,
-                [this](ReceivedSnapshot snapshot) {
-                  shared_.phase.HoldSnapshot(std::move(snapshot));
-                  shared_.RequestTurn();
-                }),
+      receiver_(
+          shared.shard, shared.context,
+          [this](ReceivedSnapshot snapshot) {
+            shared_.phase.HoldSnapshot(std::move(snapshot));
+            shared_.RequestTurn();
+          },
+          [this] { return DropTables(); }),
       generation_(generation) {}
+
+bool SnapshotInstaller::IsNeeded(const raft::SnapshotMeta& meta) const {
+  return shared_.core.WouldInstall(meta) || (shared_.IsDamaged() && IsInLog(meta));
+}
+
+// A sound replica has all that is in such a snapshot. For a damaged one it is too old.
+SnapshotAnswer::Kind SnapshotInstaller::AnswerIfNotNeeded() const {
+  return shared_.IsDamaged() ? SnapshotAnswer::Kind::kRefused : SnapshotAnswer::Kind::kInstalled;
+}
 
 void SnapshotInstaller::OnOffer(const SnapshotOffer& offer) {
   if (shared_.phase.has_failed()) return;
@@ -52,9 +63,8 @@ void SnapshotInstaller::OnOffer(const SnapshotOffer& offer) {
   if (!manifest.ok() || offer.to != shared_.self || manifest->group != shared_.shard || too_early ||
       !history_check_.Admits(offer, manifest->meta.index)) {
     answer.kind = SnapshotAnswer::Kind::kRefused;
-  } else if (!shared_.phase.holds_snapshot() && !shared_.core.WouldInstall(manifest->meta)) {
-    // Everything in it is here already.
-    answer.kind = SnapshotAnswer::Kind::kInstalled;
+  } else if (!shared_.phase.holds_snapshot() && !IsNeeded(manifest->meta)) {
+    answer.kind = AnswerIfNotNeeded();
   } else {
     receiver_.OnOffer(offer, *manifest);
     requests_.reads().OnSnapshotOffered(manifest->meta.index);
@@ -70,11 +80,8 @@ void SnapshotInstaller::OnData(SnapshotData data) {
 
 void SnapshotInstaller::Install() {
   FLOTILLA_CHECK(shared_.phase.is_draining());
-  if (!shared_.core.WouldInstall(shared_.phase.snapshot().manifest.meta)) {
-    // Appends overtook it while it was on its way.
-    Discard(SnapshotAnswer::Kind::kInstalled);
-    return;
-  }
+  // Appends may have overtaken it while it was on its way.
+  if (!IsNeeded(shared_.phase.snapshot().manifest.meta)) return Discard(AnswerIfNotNeeded());
   // The old state is deleted afterwards, and more may have been committed since the offer.
   const ReceivedSnapshot& snapshot = shared_.phase.snapshot();
   if (shared_.Committed().Compare({snapshot.history, snapshot.manifest.meta.index}) ==
@@ -109,49 +116,86 @@ void SnapshotInstaller::OnStateReplaced(absl::StatusOr<kv::AppliedState> applied
   shared_.applied = *std::move(applied);
   maintenance_.OnStateReplaced();
   trimmer_.OnStateReplaced();
-  const raft::SnapshotMeta& meta = shared_.phase.snapshot().manifest.meta;
-  shared_.copy_history = {.ancestors = shared_.phase.snapshot().ancestors,
-                          .copied_at = meta.index,
-                          .log = shared_.phase.snapshot().history,
-                          .origins = shared_.applied.origins};
-  shared_.commit_in_history = meta.index;
-  const raft::RaftStatus status = shared_.core.Status();
-  storage::SnapshotRecord record{
-      .replica = shared_.self.replica,
-      .meta = meta,
-      .generation = shared_.phase.snapshot().generation,
-      .hard_state = {status.term, status.vote, std::max(status.commit, meta.index)},
-      .engine_note = trimmer_.durable().note,
-      .copy_history = EncodeCopyHistory(shared_.copy_history)};
   context_.log.Enqueue(
-      shared_.shard, std::move(record),
+      shared_.shard, AdoptSnapshot(),
       shared_.Alive([this, replaced = generation_] { OnSnapshotDurable(replaced); }));
   shared_.RequestTurn();
+}
+
+// Takes over the snapshot's history, and returns the record that makes it the replica's state.
+storage::LogRecord SnapshotInstaller::AdoptSnapshot() {
+  const ReceivedSnapshot& snapshot = shared_.phase.snapshot();
+  const raft::SnapshotMeta& meta = snapshot.manifest.meta;
+  const raft::RaftStatus status = shared_.core.Status();
+  const bool keeps_log = IsInLog(meta);
+  // The replica may have compared pages of its old state at any index in its log.
+  shared_.copy_history = {.ancestors = snapshot.ancestors,
+                          .copied_at = keeps_log ? status.last_index : meta.index,
+                          .log = keeps_log ? shared_.copy_history.log : snapshot.history,
+                          .origins = shared_.applied.origins};
+  shared_.commit_in_history = std::max(status.commit, meta.index);
+  if (keeps_log) {
+    return storage::GenerationRecord{.meta = meta,
+                                     .generation = snapshot.generation,
+                                     .engine_note = trimmer_.durable().note,
+                                     .copy_history = EncodeCopyHistory(shared_.copy_history)};
+  }
+  return storage::SnapshotRecord{
+      .replica = shared_.self.replica,
+      .meta = meta,
+      .generation = snapshot.generation,
+      .hard_state = {status.term, status.vote, shared_.commit_in_history},
+      .engine_note = trimmer_.durable().note,
+      .copy_history = EncodeCopyHistory(shared_.copy_history)};
 }
 
 void SnapshotInstaller::OnSnapshotDurable(Generation replaced) {
   const raft::SnapshotMeta meta = shared_.phase.snapshot().manifest.meta;
   generation_ = shared_.phase.snapshot().generation;
+  FLOTILLA_CHECK_EQ(shared_.applied.index, meta.index);
+  FLOTILLA_CHECK_NE(generation_, replaced);
+  // The new state is durable, and it or the log has all entries of the old one.
+  if (!replaced.is_none()) {
+    context_.retired.RemoveDir(context_.PathOfUnnamed(shared_.shard, replaced));
+  }
+  context_.metrics.snapshots_installed.Add();
+  context_.env.logger.Info("snapshot_installed", {{"shard", shared_.shard}, {"index", meta.index}});
+  if (shared_.IsDamaged()) {
+    context_.env.logger.Info("replica_repaired", {{"shard", shared_.shard}});
+    receiver_.Installed();
+    return shared_.restart(absl::OkStatus());
+  }
   const absl::Status installed = shared_.core.SnapshotInstalled({meta});
   // Nothing reached the core since it said that it would install this.
   FLOTILLA_CHECK_MSG(installed.ok(), std::string(StdView(installed.message())));
-  FLOTILLA_CHECK_EQ(shared_.applied.index, meta.index);
-  // The replaced directory is removed below.
-  FLOTILLA_CHECK_NE(generation_, replaced);
   trimmer_.OnSnapshotInstalled(meta.index);
   shared_.phase.EndInstall();
-  context_.metrics.snapshots_installed.Add();
-  context_.env.logger.Info("snapshot_installed", {{"shard", shared_.shard}, {"index", meta.index}});
   requests_.writes().OnSnapshotInstalled(meta.index);
   requests_.reads().OnSnapshotInstalled();
   membership_.SettleWaiters();
   shared_.phase.ReleaseSnapshot();
   receiver_.Installed();
   shared_.RequestTurn();
-  // The new state is durable, and Install has checked that it has all entries of the old one.
-  if (!replaced.is_none()) {
-    context_.retired.RemoveDir(context_.PathOfUnnamed(shared_.shard, replaced));
+}
+
+// The replica goes on without state. Its node deletes the tables when it opens the replica again,
+// which waits for this record.
+bool SnapshotInstaller::DropTables() {
+  if (!shared_.phase.is_running() || generation_.is_none() || splitter_.OwesChild() ||
+      history_check_.was_ahead_of_leader()) {
+    return false;
   }
+  context_.env.logger.Warning("replica_tables_dropped", {{"shard", shared_.shard}});
+  shared_.restart(absl::OkStatus());
+  const storage::RecoveredGroup group = context_.log.Recall(shared_.shard)->group;
+  context_.log.Enqueue(shared_.shard,
+                       storage::GenerationRecord{.meta = group.snapshot,
+                                                 .generation = {},
+                                                 .engine_note = "",
+                                                 .copy_history = group.copy_history},
+                       [] {});
+  context_.host.ScheduleTurn();
+  return true;
 }
 
 void SnapshotInstaller::Discard(SnapshotAnswer::Kind kind) {

@@ -1,6 +1,7 @@
 // Takes the snapshots that are sent to one replica and makes them live. It opens the new state,
 // writes one log record that names its generation and discards the log, and only then tells the
-// consensus core. That record is the only commit point.
+// consensus core. That record is the only commit point. A damaged replica keeps the entries that
+// follow the snapshot, and restarts instead of telling its core (decision 56).
 //
 //   OnOffer, OnData --> SnapshotReceiver --> draining --Install--> installing --> running
 #ifndef FLOTILLA_NODE_REPLICA_SNAPSHOT_INSTALLER_H_
@@ -27,6 +28,7 @@ class SnapshotInstaller {
   void OnOffer(const SnapshotOffer& offer);
   void OnData(SnapshotData data);
   void Tick() { receiver_.Tick(); }
+  bool IsReceiving() const { return receiver_.IsActive(); }
   // Precondition: the replica is draining, and has no work in flight.
   void Install();
 
@@ -36,6 +38,13 @@ class SnapshotInstaller {
   Generation next_generation() const { return receiver_.finishing(); }
 
  private:
+  bool IsInLog(const raft::SnapshotMeta& meta) const {
+    return shared_.core.TermAt(meta.index) == meta.term;
+  }
+  bool IsNeeded(const raft::SnapshotMeta& meta) const;
+  SnapshotAnswer::Kind AnswerIfNotNeeded() const;
+  storage::LogRecord AdoptSnapshot();
+  bool DropTables();
   void OnStateReplaced(absl::StatusOr<kv::AppliedState> applied);
   void OnSnapshotDurable(Generation replaced);
   void Discard(SnapshotAnswer::Kind kind);

@@ -33,6 +33,16 @@ std::set<ReplicaId> FindMajority(const raft::Configuration& configuration,
   return {};
 }
 
+bool HaveConflict(const PageDigests& digests) {
+  const kv::PageDigest* first = nullptr;
+  for (const auto& [member, digest] : digests) {
+    if (!digest.is_readable()) continue;
+    if (first == nullptr) first = &digest;
+    if (digest != *first) return true;
+  }
+  return false;
+}
+
 // Replicas with different rows may end their pages at different keys. Returns these in ascending
 // order, in which the empty key of a last page comes last.
 std::vector<std::string> EndsOf(const PageDigests& digests) {
@@ -49,7 +59,8 @@ std::vector<std::string> EndsOf(const PageDigests& digests) {
 
 }  // namespace
 
-ScrubPass::ScrubPass(const raft::Configuration& configuration) : is_unanimous_(true) {
+ScrubPass::ScrubPass(const raft::Configuration& configuration, bool repairs_in_place)
+    : repairs_in_place_(repairs_in_place), is_unanimous_(true) {
   for (const raft::Member& member : configuration.AllMembers()) witnesses_.insert(member.replica);
 }
 
@@ -67,14 +78,21 @@ std::optional<Divergence> ScrubPass::Judge(const raft::Configuration& configurat
   FLOTILLA_CHECK(!has_ended_);
   FLOTILLA_CHECK(!digests.empty());
   const std::set<ReplicaId> majority = FindMajority(configuration, digests);
-  const auto is_outside = [&](ReplicaId id) { return !majority.contains(id); };
+  const bool has_conflict = HaveConflict(digests);
+  has_conflict_ |= has_conflict;
+  std::set<ReplicaId> unopposed = majority;
+  for (const auto& [member, digest] : digests) {
+    if (repairs_in_place_ && !has_conflict) unopposed.insert(member.replica);
+    if (repairs_in_place_ && !digest.is_readable()) abstainers_.insert(member.replica);
+  }
+  const auto is_outside = [&](ReplicaId id) { return !unopposed.contains(id); };
   if (std::erase_if(witnesses_, is_outside) > 0) is_unanimous_ = false;
   const std::vector<std::string> ends = EndsOf(digests);
   Divergence found{.has_majority = !majority.empty(), .from = from_, .to = ends.back()};
   for (const auto& [member, digest] : digests) {
     if (majority.contains(member.replica)) continue;
     found.nodes.push_back(member.node);
-    if (!found.has_majority) continue;
+    if (!found.has_majority || (repairs_in_place_ && !digest.is_readable())) continue;
     dissenters_.insert(member);
     if (digest.is_readable()) contradicting_.insert(member);
   }
@@ -110,6 +128,16 @@ std::set<raft::Member> ScrubPass::Outvoted(const raft::Configuration& configurat
   return outvoted;
 }
 
+std::set<raft::Member> ScrubPass::Repairable(const raft::Configuration& configuration) const {
+  const auto is_source = [this](const raft::Member& voter) { return VouchesFor(voter.replica); };
+  if (has_conflict_ || std::ranges::none_of(configuration.voters, is_source)) return {};
+  std::set<raft::Member> repairable;
+  for (const raft::Member& member : configuration.AllMembers()) {
+    if (abstainers_.contains(member.replica)) repairable.insert(member);
+  }
+  return repairable;
+}
+
 // A witness counts unless it has a replica in its line that an earlier one has too. Each other
 // voter counts against them, copy or not, which can only prevent a repair.
 bool ScrubPass::AreWitnessesIndependent(const raft::Configuration& configuration) const {
@@ -118,7 +146,7 @@ bool ScrubPass::AreWitnessesIndependent(const raft::Configuration& configuration
   size_t others = 0;
   for (const raft::Member& member : configuration.AllMembers()) {
     if (!configuration.IsVoter(member.replica)) continue;
-    if (!VouchesFor(member.replica)) {
+    if (!witnesses_.contains(member.replica)) {
       ++others;
       continue;
     }

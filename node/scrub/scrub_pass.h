@@ -35,8 +35,9 @@ struct Divergence {
 
 class ScrubPass {
  public:
-  // Begins at the first row.
-  explicit ScrubPass(const raft::Configuration& configuration);
+  // Begins at the first row. Where replicas are repaired in place, one that cannot read a page only
+  // abstains on that page. Otherwise it differs from the majority.
+  explicit ScrubPass(const raft::Configuration& configuration, bool repairs_in_place = false);
   // Takes over from another leader. Such a pass finds differences, but vouches for nobody.
   explicit ScrubPass(std::string from) : from_(std::move(from)) {}
 
@@ -54,8 +55,10 @@ class ScrubPass {
 
   // These judge a pass that has ended.
   //
-  // Whether the replica has sided with a majority on every page.
-  bool VouchesFor(ReplicaId replica) const { return witnesses_.contains(replica); }
+  // Whether the replica has read every page, and has sided with a majority or met no opposition.
+  bool VouchesFor(ReplicaId replica) const {
+    return witnesses_.contains(replica) && !abstainers_.contains(replica);
+  }
   // Whether every member has agreed on every page.
   bool AllAgree(const raft::Configuration& configuration) const;
   // Whether all who were members at the beginning have. Unlike AllAgree, it cannot come true by the
@@ -66,17 +69,25 @@ class ScrubPass {
   // The dissenters that are to be replaced. These are all of them if the majority still is one when
   // copies count once, and otherwise those whose only fault is that they cannot read their rows.
   std::set<raft::Member> Outvoted(const raft::Configuration& configuration) const;
+  // The members that could not read some page, provided that all readable pages were equal and that
+  // some voter has read every page. A copy of that voter repairs them.
+  std::set<raft::Member> Repairable(const raft::Configuration& configuration) const;
 
  private:
   bool AreWitnessesIndependent(const raft::Configuration& configuration) const;
 
   std::string from_;
+  bool repairs_in_place_ = false;
   bool has_ended_ = false;
+  // Two replicas have read a page and found different rows.
+  bool has_conflict_ = false;
   bool is_unanimous_ = false;
   uint64_t pages_ = 0;
   uint64_t divergent_pages_ = 0;
-  // These have sided with a majority on every page from the first on.
+  // These have sided with a majority on every page from the first on that needed one.
   std::set<ReplicaId> witnesses_;
+  // These could not read some page.
+  std::set<ReplicaId> abstainers_;
   // These have differed from a majority on some page.
   std::set<raft::Member> dissenters_;
   // These have missed some page, or have read it and differed from a majority.

@@ -185,7 +185,7 @@ void Scrubber::BeginPass() {
     is_divergent_ = false;
     return;
   }
-  leader_->pass.emplace(configuration);
+  leader_->pass.emplace(configuration, port_.cluster_version >= kv::kVersionWithRepairInPlace);
   leader_->is_pass_whole = true;
   leader_->pass_began = LogIndex();
   leader_->reports.clear();
@@ -308,10 +308,12 @@ void Scrubber::EndPass() {
     }
     port_.env.logger.Error("divergence_undecidable", {{"shard", shard_}, {"nodes", ListOf(kept)}});
   }
+  const std::optional<raft::Member> to_repair = NextToRepair(pass);
   const auto verdict_on = [&](const raft::Member& member) {
     ScrubVerdict verdict = StandingVerdict(member);
     const bool is_outvoted = outvoted.contains(member);
-    if (is_outvoted) verdict.kind = ScrubVerdict::Kind::kOutvoted;
+    // Without the index of a pass, the verdict stops only a replica that knows of its damage.
+    if (is_outvoted || member == to_repair) verdict.kind = ScrubVerdict::Kind::kOutvoted;
     const bool is_cleared = !is_divergent_ && pass.IsUnanimous() && pass.VouchesFor(member.replica);
     if (KnowsCopyHistory() && (is_outvoted || is_cleared)) verdict.pass_began = leader_->pass_began;
     return verdict;
@@ -321,6 +323,16 @@ void Scrubber::EndPass() {
     if (member != self_) port_.send(member.node, verdict_on(member));
   }
   Obey(verdict_on(self_));
+}
+
+// The other damaged replicas keep serving meanwhile. The leader is first, since it makes the
+// copies.
+std::optional<raft::Member> Scrubber::NextToRepair(const ScrubPass& pass) const {
+  const std::set<raft::Member> repairable = pass.Repairable(port_.core.configuration());
+  const auto is_in_repair = [](const auto& peer) { return peer.is_voter && peer.lacks_state; };
+  if (repairable.empty() || std::ranges::any_of(port_.core.Status().peers, is_in_repair))
+    return std::nullopt;
+  return repairable.contains(self_) ? self_ : *repairable.begin();
 }
 
 ScrubVerdict Scrubber::StandingVerdict(const raft::Member& to) const {

@@ -50,7 +50,7 @@ class Scrubber {
     // `done` must not run once the replica is gone.
     std::function<void(kv::DigestPage page, WriteDone done)> propose;
     std::function<void(NodeId to, const PeerItem& item)> send;
-    // Stops the replica for good, so that the shard's leader replaces it.
+    // Stops the replica, so that it is repaired or replaced.
     std::function<void(bool is_damaged)> discard;
     // Clears the ancestors in `copy_history`, durably.
     std::function<void()> make_independent;
@@ -124,6 +124,7 @@ class Scrubber {
   void JudgeWhenAnswered();
   void RaiseAlarm(const Divergence& divergence);
   void EndPass();
+  std::optional<raft::Member> NextToRepair(const ScrubPass& pass) const;
   ScrubVerdict StandingVerdict(const raft::Member& to) const;
   void Announce();
 

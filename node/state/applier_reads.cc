@@ -154,13 +154,23 @@ Task Applier::Delivery(std::shared_ptr<Reading> reading) {
   });
 }
 
+// The check of the indexes is spread over the pages, and the last one completes it.
+static absl::StatusOr<kv::PageDigest> DigestAndCheck(const storage::StateReader& view,
+                                                     const kv::DigestPage& page) {
+  FLOTILLA_LIMIT(size_t, kIndexesPerPage, 2, 1);
+  FLOTILLA_ASSIGN_OR_RETURN(kv::PageDigest digest, kv::DigestOf(view, page));
+  FLOTILLA_RETURN_IF_ERROR(
+      view.CheckIndexes(digest.next.empty() ? SIZE_MAX : kIndexesPerPage).status());
+  return digest;
+}
+
 void Applier::Digest(std::unique_ptr<PinnedPage> pinned,
                      absl::AnyInvocable<void(absl::StatusOr<kv::PageDigest>)> done) {
   auto digest = std::make_shared<absl::StatusOr<kv::PageDigest>>();
   bulk_->Run(
       [pinned = std::move(pinned), digest] {
         const auto& view = pinned->view;
-        *digest = view.ok() ? kv::DigestOf(**view, pinned->page) : view.status();
+        *digest = view.ok() ? DigestAndCheck(**view, pinned->page) : view.status();
       },
       lifetime_.Guard([digest, done = std::move(done)]() mutable { done(std::move(*digest)); }));
 }

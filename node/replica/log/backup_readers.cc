@@ -23,12 +23,6 @@ bool ShouldReadAgain(const absl::Status& read, int& attempts) {
   return absl::IsDataLoss(read) && ++attempts < kReadAttempts;
 }
 
-bool HasOtherVoter(const raft::Configuration& configuration, const raft::Member& self) {
-  const auto is_other = [&self](const raft::Member& voter) { return voter != self; };
-  return std::ranges::any_of(configuration.voters, is_other) ||
-         std::ranges::any_of(configuration.voters_outgoing, is_other);
-}
-
 }  // namespace
 
 BackupReaders::~BackupReaders() {
@@ -109,12 +103,8 @@ void BackupReaders::FailReplica(const absl::Status& loss) {
   shared_.fail(Annotate(loss, "cannot read the replica for a backup"));
 }
 
-// The entries are applied, so the state is sound. Stopping helps only if a peer can repair the log.
+// The entries are applied, so the state is sound, and the reader can take a new copy of it.
 absl::Status BackupReaders::OnEntriesLost(const absl::Status& loss) {
-  if (HasOtherVoter(shared_.core.configuration(), shared_.self)) {
-    FailReplica(loss);
-    return absl::UnavailableError(loss.message());
-  }
   shared_.context.env.logger.Error(
       "log_entries_unreadable",
       {{"shard", shared_.shard}, {"error", std::string(StdView(loss.message()))}});

@@ -36,6 +36,7 @@ void LogTrimmer::Tick() {
   MaybeCompact();
   ForgetDelivered();
   if (!shared_.phase.is_running() || !shared_.applier.has_state()) return;
+  if (unreadable_ > compacted_ && EnsureFlushed(unreadable_)) Compact(unreadable_);
   MaybeRest();
   ContinueReleasingLog();
   MaybeConfirmSize();

@@ -34,6 +34,8 @@ class LogTrimmer {
   bool EnsureFlushed(LogIndex upto);
   // Frees as much of the log as possible. The node calls it for groups that pin old segments.
   void ShrinkLog();
+  // Compacts the log past an applied entry that cannot be read, whoever may still need it.
+  void DropUnreadable(LogIndex index) { unreadable_ = std::max(unreadable_, index); }
   // What RequestFlush would free; nothing while a flush is under way.
   Unflushed Flushable() const;
   // An upper estimate, which includes a flush that is under way.
@@ -97,6 +99,7 @@ class LogTrimmer {
 
   // The log begins behind this entry. The engine has everything up to it durably.
   LogIndex compacted_;
+  LogIndex unreadable_;
   LogIndex last_hint_;  // the compaction hint at the last tick
   bool compacting_ = false;
   std::optional<LogIndex> backed_up_;

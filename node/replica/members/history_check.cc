@@ -37,7 +37,7 @@ void HistoryCheck::Send(const raft::Message& message) {
       });
   if (is_ahead || has_checksum || ((message.is_probe || asks_for_vote) && !history.empty())) {
     HistoryReport report = ReportTo(message.to);
-    if (shared_.IsLeader() && !asks_for_vote) report.leader_last_index = shared_.core.last_index();
+    if (CoreLeads() && !asks_for_vote) report.leader_last_index = shared_.core.last_index();
     report.is_receiver_ahead = is_ahead;
     report.precedes_append = append != nullptr;
     context_.outbox.Add(message.to.node, report);
@@ -102,8 +102,8 @@ bool HistoryCheck::Admits(const raft::Message& message) {
   // The core would stop this leader, although it is the follower that the majority disagrees with.
   const auto* const response = std::get_if<raft::AppendResponse>(&message.body);
   if (response != nullptr && response->index > shared_.core.last_index() &&
-      !response->rejected.has_value() && message.term == shared_.core.term() &&
-      shared_.IsLeader() && IsEnabled()) {
+      !response->rejected.has_value() && message.term == shared_.core.term() && CoreLeads() &&
+      IsEnabled()) {
     ahead_[message.from.replica] = message.term;
   }
   const bool is_heartbeat = std::holds_alternative<raft::Heartbeat>(message.body);
@@ -144,7 +144,7 @@ bool HistoryCheck::IsContradictedBy(const raft::Member& member) const {
 
 bool HistoryCheck::IsAhead(const raft::Member& follower) const {
   const auto found = ahead_.find(follower.replica);
-  return found != ahead_.end() && found->second == shared_.core.term() && shared_.IsLeader();
+  return found != ahead_.end() && found->second == shared_.core.term() && CoreLeads();
 }
 
 NodeId HistoryCheck::contradicted_by() const {

@@ -58,6 +58,8 @@ class HistoryCheck {
   };
 
   bool IsEnabled() const { return context_.node.cluster_version >= kv::kVersionWithKeptReplicas; }
+  // Unlike ReplicaShared::IsLeader, this includes a leader without state.
+  bool CoreLeads() const { return shared_.core.role() == raft::Role::kLeader; }
   bool IsAhead(const raft::Member& follower) const;
   HistoryReport ReportTo(const raft::Member& member) const;
   Agreement Judge(const HistoryReport& report) const;

@@ -20,7 +20,8 @@ bool HasCaughtUp(const raft::RaftStatus& leader, const raft::Member& learner) {
   FLOTILLA_LIMIT(uint64_t, kEntriesBehind, 1000, 16);
   return std::any_of(leader.peers.begin(), leader.peers.end(), [&](const raft::PeerProgress& peer) {
     return peer.member == learner && !peer.match.is_none() && peer.recently_active &&
-           !peer.snapshot_pending && peer.match + kEntriesBehind >= leader.commit;
+           !peer.snapshot_pending && !peer.lacks_state &&
+           peer.match + kEntriesBehind >= leader.commit;
   });
 }
 

@@ -25,6 +25,27 @@ absl::Status CheckDisksAfter(const raft::ConfigurationChange& change,
   return absl::UnavailableError("too few of the remaining voters have a disk that responds");
 }
 
+// A removed voter deletes its state, which the damaged ones may need. Whoever does not answer may
+// go: its replacement is what the shard needs then.
+absl::Status CheckStatesAfter(const raft::ConfigurationChange& change,
+                              const raft::RaftStatus& status) {
+  const auto is_removed = [&](NodeId node) { return std::ranges::count(change.remove, node) > 0; };
+  bool removes_state = is_removed(status.self.node);
+  size_t voters = change.add_voters.size() + (removes_state ? 0 : 1);
+  size_t damaged = 0;
+  for (const raft::PeerProgress& peer : status.peers) {
+    if (!peer.is_voter) continue;
+    if (is_removed(peer.member.node)) {
+      removes_state |= peer.recently_active && !peer.lacks_state;
+    } else {
+      ++voters;
+      if (peer.lacks_state) ++damaged;
+    }
+  }
+  if (!removes_state || damaged == 0 || 2 * damaged < voters) return absl::OkStatus();
+  return absl::UnavailableError("too many of the remaining voters are being repaired");
+}
+
 // A member stops applying at a split until it has created the child, which may need a flush. As the
 // leader it would answer nothing meanwhile.
 bool HasFinishedSplit(const raft::PeerProgress& peer, const kv::AppliedState& leader) {
@@ -35,8 +56,8 @@ bool HasFinishedSplit(const raft::PeerProgress& peer, const kv::AppliedState& le
 
 void ReplicaMembership::Change(const raft::ConfigurationChange& change,
                                absl::AnyInvocable<void(absl::Status)> done) {
-  if (shared_.phase.has_failed()) {
-    done(Annotate(shared_.phase.failure(), "the replica failed"));
+  if (!shared_.failure().ok()) {
+    done(Annotate(shared_.failure(), "the replica failed"));
     return;
   }
   if (!shared_.IsLeader()) {
@@ -74,13 +95,14 @@ absl::StatusOr<raft::Position> ReplicaMembership::Propose(raft::ConfigurationCha
     }
   }
   FLOTILLA_RETURN_IF_ERROR(CheckDisksAfter(change, status, context_.node.disk_health));
+  FLOTILLA_RETURN_IF_ERROR(CheckStatesAfter(change, status));
   return shared_.core.ProposeConfiguration(change);
 }
 
 void ReplicaMembership::TransferLeadership(NodeId target,
                                            absl::AnyInvocable<void(absl::Status)> done) {
-  if (shared_.phase.has_failed()) {
-    done(Annotate(shared_.phase.failure(), "the replica failed"));
+  if (!shared_.failure().ok()) {
+    done(Annotate(shared_.failure(), "the replica failed"));
   } else if (context_.node.disk_health.IsStalledOn(target)) {
     done(absl::UnavailableError("the disk of node " + ToString(target) + " does not respond"));
   } else {
@@ -97,7 +119,7 @@ void ReplicaMembership::GiveUpLeadership() {
   };
   const raft::PeerProgress* best = nullptr;
   for (const raft::PeerProgress& peer : status.peers) {
-    if (context_.node.disk_health.IsStalledOn(peer.member.node)) continue;
+    if (peer.lacks_state || context_.node.disk_health.IsStalledOn(peer.member.node)) continue;
     const bool candidate = peer.is_voter && peer.recently_active && peer.member != shared_.self;
     if (candidate && (best == nullptr || rank(peer) > rank(*best))) best = &peer;
   }
@@ -182,6 +204,8 @@ void ReplicaMembership::FailAll(const absl::Status& why) {
 }
 
 std::optional<MembershipAnswer> ReplicaMembership::Of(const raft::Member& member) const {
+  // Only the state knows what is committed, and from which split the shard stems.
+  if (shared_.IsDamaged()) return std::nullopt;
   MembershipAnswer answer{
       .group = shared_.shard, .member = member, .incarnation = {}, .log = shared_.Committed()};
   if (const std::vector<kv::ShardOrigin>& origins = shared_.applied.origins; !origins.empty()) {

@@ -133,7 +133,7 @@ TxnContext ReplicaRequests::MakeTxnContext() {
 // These checks need only local knowledge. The state machine checks ownership again, per command.
 std::optional<Error> ReplicaRequests::Refuse(const RequestContext& context,
                                              const Target& target) const {
-  if (shared_.phase.has_failed()) return ReplicaFailed(shared_.phase.failure());
+  if (!shared_.failure().ok()) return ReplicaFailed(shared_.failure());
   if (context.deadline <= shared_.Now()) return DeadlineExceeded(Outcome::kNotApplied);
   if (shared_.applied.restore.running && context.principal != kNodePrincipal) return Restoring();
   const uint64_t version = shared_.applied.descriptor.version;

@@ -136,6 +136,7 @@ struct ReplicaContext {
     FLOTILLA_CHECK(!recalled.has_value() || recalled->group.generation != generation);
     return dir.GenerationPath(shard, generation);
   }
+  bool RepairsInPlace() const { return node.cluster_version >= kv::kVersionWithRepairInPlace; }
   // Whether writes are refused for want of space.
   bool LacksSpace() const { return node.disk_low || log.Status().disk_full; }
   // The free space that a snapshot or a split may take.

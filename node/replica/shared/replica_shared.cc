@@ -6,7 +6,7 @@
 namespace flotilla::node {
 
 bool ReplicaShared::HasLeader() const {
-  return applier.has_state() && !core.leader().node.is_none();
+  return applier.has_state() && !IsDamaged() && !core.leader().node.is_none();
 }
 
 Route ReplicaShared::CurrentRoute() const {

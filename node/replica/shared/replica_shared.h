@@ -34,7 +34,12 @@ struct ReplicaShared {
     };
   }
 
-  bool IsLeader() const { return core.role() == raft::Role::kLeader; }
+  // Whether the replica runs without state, and waits for a repair.
+  bool IsDamaged() const { return !damage.ok(); }
+  // OK if it may serve.
+  const absl::Status& failure() const { return phase.has_failed() ? phase.failure() : damage; }
+  // A damaged replica leads only inside the core.
+  bool IsLeader() const { return core.role() == raft::Role::kLeader && !IsDamaged(); }
   // Whether the replica runs, has a state and knows a leader, so that it can serve linearizable
   // reads.
   bool HasLeader() const;
@@ -54,8 +59,12 @@ struct ReplicaShared {
   mutable int quiet_ticks = 0;
   raft::RaftCore core;
   Applier applier;
-  // Stops the whole replica.
+  // Why the replica runs without state (decision 56), or OK.
+  const absl::Status damage;
+  // Stops the whole replica after an error of its engine.
   const std::function<void(const absl::Status& why)> fail;
+  // Stops it, and has its node start it again at once: without state if `table_damage` is an error.
+  const std::function<void(const absl::Status& table_damage)> restart;
   // Expires with the replica. It is set right after construction.
   std::weak_ptr<void> lifetime;
   ReplicaPhase phase;

@@ -27,12 +27,23 @@ absl::Status CheckSpace(Disk& disk, const NodeOptions& options, uint64_t bytes) 
                                       " bytes free, " + std::to_string(needed) + " needed");
 }
 
+uint64_t BytesIn(Disk& disk, const std::string& dir) {
+  uint64_t bytes = 0;
+  for (const std::string& name : disk.List(dir).value_or(std::vector<std::string>())) {
+    const auto file = disk.Open(JoinPath(dir, name), OpenMode::kReadOnly);
+    if (file.ok()) bytes += (*file)->Size().value_or(0);
+  }
+  return bytes;
+}
+
 }  // namespace
 
-SnapshotReceiver::SnapshotReceiver(ShardId group, ReplicaContext& context, Received received)
+SnapshotReceiver::SnapshotReceiver(ShardId group, ReplicaContext& context, Received received,
+                                   DropTables drop_tables)
     : group_(group),
       context_(context),
       received_(std::move(received)),
+      drop_tables_(std::move(drop_tables)),
       leaving_(context.env.disk, context.retired),
       bulk_(context.env.sequences.NewSequence(SequenceSource::Use::kBulk, context.env.executor)) {}
 
@@ -58,12 +69,19 @@ void SnapshotReceiver::OnOffer(const SnapshotOffer& offer,
       // because the sender was away, perhaps without its leadership: say again how far we are.
       transfer_->term = std::max(transfer_->term, offer.term);
       transfer_->heard = context_.env.clock.Now();
+      transfer_->may_drop_tables = offer.may_drop_tables;
       if (transfer_->ticket.empty() && !transfer_->finishing) return Queue();
       const bool waits = !transfer_->ticket.empty() && !transfer_->ticket.granted();
       return Answer(waits ? SnapshotAnswer::Kind::kWait : SnapshotAnswer::Kind::kContinue);
     }
     // Ignore a deposed leader's offer, and keep a snapshot that is about to become live.
     if (offer.term < transfer_->term || transfer_->finishing) return;
+    // Several members may answer a damaged replica, and must not displace each other for ever.
+    if (offer.term == transfer_->term && offer.from.node != transfer_->from && IsActive()) {
+      return context_.Send(offer.from.node, SnapshotAnswer{.transfer = offer.transfer,
+                                                           .group = group_,
+                                                           .kind = SnapshotAnswer::Kind::kRefused});
+    }
     RemoveDir();
   }
   Transfer transfer;
@@ -74,6 +92,7 @@ void SnapshotReceiver::OnOffer(const SnapshotOffer& offer,
   // A node that has yet to store the version must keep its log readable for older builds.
   if (context_.node.cluster_version >= kv::kVersionWithCopyHistory)
     transfer.ancestors = offer.ancestors;
+  transfer.may_drop_tables = offer.may_drop_tables;
   transfer.history = offer.history;
   transfer.history.TruncateFrom(manifest.meta.index.next());
   transfer.generation = context_.NewGeneration();
@@ -104,15 +123,35 @@ void SnapshotReceiver::StartWriting() {
   const std::string dir = context_.PathOfUnnamed(group_, transfer_->generation);
   transfer_->writer =
       std::make_shared<storage::SnapshotWriter>(context_.env.disk, dir, transfer_->manifest);
+  const std::string tables =
+      context_.dir.GenerationPath(group_, context_.log.Recall(group_)->group.generation);
   auto status = std::make_shared<absl::Status>();
+  auto fits_without_tables = std::make_shared<bool>(false);
   bulk_->Run(
-      [disk = &context_.env.disk, dir, writer = transfer_->writer, status,
-       &options = context_.options, bytes = transfer_->manifest.TotalBytes()] {
+      [disk = &context_.env.disk, dir, tables, writer = transfer_->writer, status,
+       fits_without_tables, &options = context_.options, bytes = transfer_->manifest.TotalBytes()] {
         *status = CheckSpace(*disk, options, bytes);
+        *fits_without_tables =
+            absl::IsResourceExhausted(*status) &&
+            CheckSpace(*disk, options, bytes - std::min(bytes, BytesIn(*disk, tables))).ok();
         if (status->ok()) *status = disk->RemoveTree(dir);
         if (status->ok()) *status = writer->Start();
       },
-      lifetime_.Guard([this, id = transfer_->id, status] { OnWritten(id, *status, 0); }));
+      lifetime_.Guard([this, id = transfer_->id, status, fits_without_tables] {
+        OnStarted(id, *status, *fits_without_tables);
+      }));
+}
+
+// After a drop the replica restarts, and the sender's repeated offer begins the transfer again.
+void SnapshotReceiver::OnStarted(uint64_t id, const absl::Status& status,
+                                 bool fits_without_tables) {
+  const bool may_drop = IsActive() && transfer_->id == id && transfer_->may_drop_tables;
+  if (!fits_without_tables || !may_drop || !drop_tables_()) OnWritten(id, status, 0);
+}
+
+bool SnapshotReceiver::IsActive() const {
+  return transfer_.has_value() &&
+         (transfer_->finishing || context_.env.clock.Now() < transfer_->heard + kFirstPatience);
 }
 
 void SnapshotReceiver::OnData(SnapshotData data) {

@@ -27,7 +27,11 @@ class SnapshotReceiver {
  public:
   using Received = std::function<void(ReceivedSnapshot)>;
 
-  SnapshotReceiver(ShardId group, ReplicaContext& context, Received received);
+  // Drops the replica's tables to make room, or returns false.
+  using DropTables = std::function<bool()>;
+
+  SnapshotReceiver(ShardId group, ReplicaContext& context, Received received,
+                   DropTables drop_tables);
   ~SnapshotReceiver();
 
   // Precondition: the offer is for this replica and is ahead of its state.
@@ -39,6 +43,8 @@ class SnapshotReceiver {
   void Discard(SnapshotAnswer::Kind kind);
   // Times out a silent sender: first frees its slot, later deletes its data.
   void Tick();
+  // Whether a sender has been heard from lately.
+  bool IsActive() const;
   // The generation that is about to become live, or none. The log may refer to it, so a caller that
   // removes the replica must remove it too.
   Generation finishing() const {
@@ -53,6 +59,7 @@ class SnapshotReceiver {
     storage::SnapshotManifest manifest;
     Ancestors ancestors;
     LogHistory history;
+    bool may_drop_tables = false;  // as of the latest offer
     Generation generation;
     // One of the node's receive slots, or a place in their queue; empty after a timeout.
     TransferSlots::Ticket ticket;
@@ -72,6 +79,7 @@ class SnapshotReceiver {
   // Asks for a slot and tells the sender whether there is one.
   void Queue();
   void StartWriting();
+  void OnStarted(uint64_t id, const absl::Status& status, bool fits_without_tables);
   void Answer(SnapshotAnswer::Kind kind);
   void RemoveDir();
   void OnWritten(uint64_t id, const absl::Status& status, uint64_t written);
@@ -80,6 +88,7 @@ class SnapshotReceiver {
   const ShardId group_;
   ReplicaContext& context_;
   const Received received_;
+  const DropTables drop_tables_;
   LeavingDirs leaving_;
   std::unique_ptr<Sequence> bulk_;
   std::optional<Transfer> transfer_;

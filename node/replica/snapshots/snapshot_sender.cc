@@ -24,13 +24,14 @@ FLOTILLA_LIMIT(int, kAttempts, 3, 2);
 
 SnapshotSender::SnapshotSender(ShardId group, raft::Member self, Applier& applier,
                                const CopyHistory& copy_history, ReplicaContext& context,
-                               Finished finished, Damaged damaged)
+                               Finished finished, Damaged damaged, CanSpare can_spare)
     : group_(group),
       self_(self),
       copy_history_(copy_history),
       context_(context),
       finished_(std::move(finished)),
       damaged_(std::move(damaged)),
+      can_spare_(std::move(can_spare)),
       bulk_(context.env.sequences.NewSequence(SequenceSource::Use::kBulk, context.env.executor)),
       checkpoints_(group, applier, context, *bulk_) {}
 
@@ -123,15 +124,17 @@ void SnapshotSender::OnMade(uint64_t id, absl::StatusOr<storage::SnapshotManifes
 void SnapshotSender::Offer(Transfer& transfer) {
   FLOTILLA_CHECK(transfer.running());
   transfer.last_sent = context_.env.clock.Now();
-  context_.outbox.Add(transfer.to.node,
-                      SnapshotOffer{.transfer = transfer.id,
-                                    .from = self_,
-                                    .to = transfer.to,
-                                    .term = transfer.term,
-                                    .manifest = EncodeSnapshotManifest(*transfer.manifest),
-                                    .group = group_,
-                                    .ancestors = transfer.ancestors,
-                                    .history = copy_history_.log});
+  context_.outbox.Add(
+      transfer.to.node,
+      SnapshotOffer{.transfer = transfer.id,
+                    .from = self_,
+                    .to = transfer.to,
+                    .term = transfer.term,
+                    .manifest = EncodeSnapshotManifest(*transfer.manifest),
+                    .group = group_,
+                    .ancestors = transfer.ancestors,
+                    .history = copy_history_.log,
+                    .may_drop_tables = can_spare_(transfer.to, transfer.manifest->meta.index)});
   context_.host.RequestTurn(group_);
 }
 

@@ -42,10 +42,13 @@ class SnapshotSender {
   // This node's own state could not be read, for several transfers in a row.
   using Damaged = std::function<void(const absl::Status& why)>;
 
+  // Whether the group can do without that member's state, once this entry is applied.
+  using CanSpare = std::function<bool(const raft::Member&, LogIndex)>;
+
   // `copy_history` is that of the applier's state, and outlives the sender.
   SnapshotSender(ShardId group, raft::Member self, Applier& applier,
                  const CopyHistory& copy_history, ReplicaContext& context, Finished finished,
-                 Damaged damaged);
+                 Damaged damaged, CanSpare can_spare);
   ~SnapshotSender();
 
   // Resumes a transfer that a term change or a timeout interrupted, if it is still useful.
@@ -132,6 +135,7 @@ class SnapshotSender {
   ReplicaContext& context_;
   const Finished finished_;
   const Damaged damaged_;
+  const CanSpare can_spare_;
   // Transfers since the last good one for which the state could not be read.
   int unreadable_ = 0;
   std::unique_ptr<Sequence> bulk_;

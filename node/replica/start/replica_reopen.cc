@@ -18,14 +18,18 @@ FLOTILLA_LIMIT(Duration, kLongestDelay, 30s, 1s);
 FLOTILLA_LIMIT(Duration, kCalm, 2min, 1s);
 FLOTILLA_LIMIT(size_t, kReplayReadBytes, 8 << 20, 1);
 FLOTILLA_LIMIT(int, kMovedMax, 10, 5);
+// A disk may fail one read and not the next.
+FLOTILLA_LIMIT(int, kReplayReadAttempts, 3, 2);
 
 // The caller is the only owner. Destruction waits for the running job and disables all callbacks.
 class Reopening : public std::enable_shared_from_this<Reopening> {
  public:
-  Reopening(ShardId shard, ReplicaContext& context, ReplicaStarted done)
+  Reopening(ShardId shard, absl::Status table_damage, ReplicaContext& context, ReplicaStarted done)
       : shard_(shard),
+        repairs_in_place_(context.RepairsInPlace()),
         context_(context),
         done_(std::move(done)),
+        tables_{.damage = std::move(table_damage)},
         sequence_(
             context.env.sequences.NewSequence(SequenceSource::Use::kApply, context.env.executor)) {}
 
@@ -38,77 +42,77 @@ class Reopening : public std::enable_shared_from_this<Reopening> {
 
  private:
   void Recall() {
-    std::optional<storage::RecalledGroup> recalled = context_.log.Recall(shard_);
-    if (!recalled.has_value()) {
-      Done(absl::NotFoundError("the replica was removed"));
-      return;
-    }
-    group_ = std::move(recalled->group);
-    last_ = recalled->last_index;
-    auto opened = std::make_shared<absl::StatusOr<ReplicaState>>(ReplicaState());
-    sequence_->Run([this, opened] { *opened = OpenState(); },
-                   [this, opened] {
-                     if (opened->ok()) {
-                       state_ = *std::move(*opened);
-                       ReadEntries(group_.snapshot.index.next());
-                     } else {
-                       Done(opened->status());
-                     }
+    std::optional<storage::RecoveredGroup> group = context_.log.Outline(shard_);
+    if (!group.has_value()) return Done(absl::NotFoundError("the replica was removed"));
+    group_ = *std::move(group);
+    auto status = std::make_shared<absl::Status>();
+    sequence_->Run([this, status] { *status = OpenState(); },
+                   [this, status] {
+                     if (!status->ok()) return Done(*status);
+                     next_ = LastNotNeeded(group_, tables_).next();
+                     ReadEntries();
                    });
   }
 
-  absl::StatusOr<ReplicaState> OpenState() {
+  absl::Status OpenState() {
     // Transfers that ended with the replica may have left something. It is not needed as long as
     // the directory that the log names is there. What cannot be removed now goes at the next start.
     if (group_.generation.is_none() ||
         std::ranges::count(context_.dir.GenerationsOf(shard_), group_.generation) > 0) {
       (void)context_.dir.RemoveOtherGenerations(shard_, group_.generation);
     }
-    if (group_.generation.is_none()) return ReplicaState();
-    return OpenAppliedState(group_, last_, context_);
+    if (!tables_.damage.ok()) return absl::OkStatus();
+    FLOTILLA_ASSIGN_OR_RETURN(tables_, OpenTables(group_, repairs_in_place_, context_));
+    return absl::OkStatus();
   }
 
-  void ReadEntries(LogIndex first) {
-    if (first > last_) {
-      Done(StartFrom(group_, std::move(state_), context_.options.node));
-      return;
+  void ReadEntries() {
+    const LogIndex last = LastIndexOf(group_);
+    // The outline has the other kinds of entries whole.
+    while (next_ <= last &&
+           (IsLost(group_, next_) || EntryAt(group_, next_).kind != raft::EntryKind::kCommand)) {
+      ++next_;
     }
+    if (next_ > last) {
+      std::ranges::sort(group_.lost, {}, &storage::IndexRange::first);
+      return Done(StartFrom(std::move(group_), std::move(tables_), context_));
+    }
+    // After an error, single entries show which ones are unreadable.
     context_.log.ReadEntries(
-        shard_, first, last_, kReplayReadBytes,
+        shard_, next_, reads_singly_ ? next_ : last, kReplayReadBytes,
         lifetime_.Guard([this](absl::StatusOr<std::vector<raft::Entry>> entries) {
           OnEntries(std::move(entries));
         }));
   }
 
-  // The log may at any time relocate entries out of segments that it wants to free. They are
-  // unreadable until the move is durable.
-  void AwaitDurability() {
-    const LogIndex next =
-        group_.entries.empty() ? group_.snapshot.index.next() : group_.entries.back().index.next();
-    context_.log.Enqueue(shard_, storage::AppendRecord{.must_sync = true},
-                         lifetime_.Guard([this, next] { ReadEntries(next); }));
-    context_.host.RequestTurn(shard_);
-  }
-
   void OnEntries(absl::StatusOr<std::vector<raft::Entry>> entries) {
     if (absl::IsNotFound(entries.status()) && ++moved_ <= kMovedMax) {
-      AwaitDurability();
-      return;
+      // The log may at any time relocate entries out of segments that it wants to free. They are
+      // unreadable until the move is durable.
+      context_.log.Enqueue(shard_, storage::AppendRecord{.must_sync = true},
+                           lifetime_.Guard([this] { ReadEntries(); }));
+      return context_.host.RequestTurn(shard_);
     }
-    if (!entries.ok()) {
-      Done(entries.status());
-      return;
+    if (absl::IsDataLoss(entries.status()) && repairs_in_place_) {
+      reads_singly_ = true;
+      if (++failed_reads_ == kReplayReadAttempts) SkipUnreadable();
+      return ReadEntries();
     }
-    const LogIndex applied =
-        state_.machine == nullptr ? group_.snapshot.index : state_.machine->applied().index;
-    for (raft::Entry& entry : *entries) {
-      // The payloads of applied commands are not needed in memory.
-      const bool applied_command =
-          entry.index <= applied && entry.kind == raft::EntryKind::kCommand;
-      if (applied_command) entry.payload = nullptr;
-      group_.entries.push_back(std::move(entry));
-    }
-    ReadEntries(group_.entries.back().index.next());
+    if (!entries.ok()) return Done(entries.status());
+    failed_reads_ = 0;
+    std::ranges::move(*entries, &EntryAt(group_, next_));
+    next_ = next_ + entries->size();
+    ReadEntries();
+  }
+
+  void SkipUnreadable() {
+    std::vector<storage::IndexRange>& lost = group_.lost;
+    const bool extends = !lost.empty() && lost.back().last.next() == next_ &&
+                         EntryAt(group_, next_.prev()).term == EntryAt(group_, next_).term;
+    if (!extends) lost.push_back({next_, next_});
+    lost.back().last = next_;
+    ++next_;
+    failed_reads_ = 0;
   }
 
   // Must be the last call: the caller releases this object in `done`.
@@ -116,17 +120,21 @@ class Reopening : public std::enable_shared_from_this<Reopening> {
     const ReplicaStarted done = std::move(done_);
     const std::shared_ptr<Reopening> self = shared_from_this();
     // Closed before anybody could open it again.
-    state_ = {};
+    tables_.state.machine.reset();
+    tables_ = {};
     done(std::move(start));
   }
 
   const ShardId shard_;
+  const bool repairs_in_place_;
   ReplicaContext& context_;
   ReplicaStarted done_;
   storage::RecoveredGroup group_;
-  LogIndex last_;
+  OpenedTables tables_;
+  LogIndex next_;  // the entry to read
   int moved_ = 0;  // how often entries were on the move
-  ReplicaState state_;
+  int failed_reads_ = 0;
+  bool reads_singly_ = false;
   Lifetime lifetime_;
   // Declared last, because its jobs use the other members.
   const std::unique_ptr<Sequence> sequence_;
@@ -141,8 +149,10 @@ MonoTime ReopenBackoff::Failed(MonoTime now) {
   return now + delay_;
 }
 
-std::shared_ptr<void> ReopenReplica(ShardId shard, ReplicaContext& context, ReplicaStarted done) {
-  auto reopening = std::make_shared<Reopening>(shard, context, std::move(done));
+std::shared_ptr<void> ReopenReplica(ShardId shard, absl::Status table_damage,
+                                    ReplicaContext& context, ReplicaStarted done) {
+  auto reopening =
+      std::make_shared<Reopening>(shard, std::move(table_damage), context, std::move(done));
   reopening->Begin();
   return reopening;
 }

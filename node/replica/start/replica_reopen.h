@@ -1,6 +1,6 @@
-// Restarts, within the process, a replica that stopped on a transient error (a full disk, too many
-// open files, a failed background job of the engine). It reopens the engine and reapplies the
-// missing entries from the log. All data is intact, so peers are not involved.
+// Restarts a replica within the process: after a transient error (a full disk, too many open files,
+// a failed background job of the engine), and before and after a repair in place. It reopens the
+// engine, and reads the entries that the tables lack from the log.
 #ifndef FLOTILLA_NODE_REPLICA_START_REPLICA_REOPEN_H_
 #define FLOTILLA_NODE_REPLICA_START_REPLICA_REOPEN_H_
 
@@ -25,8 +25,10 @@ class ReopenBackoff {
 };
 
 // Does for one replica what a restart would. Preconditions: the replica is live in the log, is not
-// suspect, and is stopped with its engine closed. Dropping the returned handle cancels the work.
-std::shared_ptr<void> ReopenReplica(ShardId shard, ReplicaContext& context, ReplicaStarted done);
+// suspect, and is stopped with its engine closed. If `table_damage` is an error, the tables stay
+// closed. Dropping the returned handle cancels the work.
+std::shared_ptr<void> ReopenReplica(ShardId shard, absl::Status table_damage,
+                                    ReplicaContext& context, ReplicaStarted done);
 
 }  // namespace flotilla::node
 

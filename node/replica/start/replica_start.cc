@@ -182,13 +182,14 @@ class Bootstrap : public std::enable_shared_from_this<Bootstrap> {
   const std::unique_ptr<Sequence> sequence_;
 };
 
-}  // namespace
-
-bool IsTransient(const absl::Status& why) {
-  return !absl::IsDataLoss(why) && !absl::IsUnimplemented(why);
+absl::Status OutsideOfLog(const ReplicaState& state, const storage::RecoveredGroup& group) {
+  return absl::DataLossError(
+      "the applied state stands at index " + ToString(state.machine->applied().index) +
+      ", outside of the log, which covers " + ToString(group.snapshot.index) + " to " +
+      ToString(LastIndexOf(group)));
 }
 
-absl::StatusOr<ReplicaState> OpenAppliedState(const storage::RecoveredGroup& group, LogIndex last,
+absl::StatusOr<ReplicaState> OpenAppliedState(const storage::RecoveredGroup& group,
                                               ReplicaContext& context) {
   const std::string dir = context.dir.GenerationPath(group.group, group.generation);
   absl::StatusOr<ReplicaState> state =
@@ -198,55 +199,102 @@ absl::StatusOr<ReplicaState> OpenAppliedState(const storage::RecoveredGroup& gro
                                std::string(StdView(state.status().message())));
   }
   FLOTILLA_RETURN_IF_ERROR(state.status());
-  const LogIndex applied = state->machine->applied().index;
-  if (applied < group.snapshot.index || applied > last) {
-    return absl::DataLossError("the applied state stands at index " + ToString(applied) +
-                               ", outside of the log, which covers " +
-                               ToString(group.snapshot.index) + " to " + ToString(last));
-  }
+  if (state->machine->applied().index < group.snapshot.index) return OutsideOfLog(*state, group);
   return state;
 }
 
-ReplicaStart StartFrom(const storage::RecoveredGroup& group, ReplicaState state, NodeId node) {
+}  // namespace
+
+bool IsTransient(const absl::Status& why) {
+  return !absl::IsDataLoss(why) && !absl::IsUnimplemented(why);
+}
+
+absl::StatusOr<OpenedTables> OpenTables(const storage::RecoveredGroup& group, bool repairs_in_place,
+                                        ReplicaContext& context) {
+  if (group.generation.is_none()) {
+    if (group.snapshot.index.is_none()) return OpenedTables();
+    return OpenedTables{.damage = absl::DataLossError("it has dropped its tables for a snapshot")};
+  }
+  absl::StatusOr<ReplicaState> state = OpenAppliedState(group, context);
+  if (absl::IsDataLoss(state.status())) {
+    // Another generation in place of the named one suggests that the log has lost its end.
+    const std::vector<Generation> found = context.dir.GenerationsOf(group.group);
+    const bool is_log_sound = found.empty() || std::ranges::count(found, group.generation) > 0;
+    if (repairs_in_place && is_log_sound) return OpenedTables{.damage = state.status()};
+  }
+  FLOTILLA_RETURN_IF_ERROR(state.status());
+  // The log has lost entries that it had synced, and perhaps a vote.
+  if (state->machine->applied().index > LastIndexOf(group)) return OutsideOfLog(*state, group);
+  return OpenedTables{.state = *std::move(state)};
+}
+
+LogIndex LastNotNeeded(const storage::RecoveredGroup& group, const OpenedTables& tables) {
+  if (tables.state.machine != nullptr) return tables.state.machine->applied().index;
+  return std::max(group.snapshot.index, group.hard_state.commit);
+}
+
+ReplicaStart StartFrom(storage::RecoveredGroup group, OpenedTables tables,
+                       ReplicaContext& context) {
   ReplicaStart start;
   start.generation = group.generation;
   start.engine_note = group.engine_note;
   start.copy_history = DecodeCopyHistory(group.copy_history, group.snapshot.index);
-  start.copy_history.log.Reconcile(group.entries, group.snapshot.index + group.entries.size());
+  start.copy_history.log.Reconcile(group.entries, LastIndexOf(group));
   start.raft.group = group.group;
-  start.raft.self = {node, group.replica};
+  start.raft.self = {context.options.node, group.replica};
   start.raft.hard_state = group.hard_state;
   start.raft.snapshot = group.snapshot;
-  start.raft.entries = group.entries;
-  start.raft.applied = group.snapshot.index;
-  if (state.machine == nullptr) return start;
-  start.raft.applied = state.machine->applied().index;
+  const LogIndex applied = start.raft.applied = LastNotNeeded(group, tables);
   // What was applied was committed, whatever the lazily written hint says.
-  start.raft.hard_state.commit = std::max(start.raft.hard_state.commit, start.raft.applied);
-  start.state = std::move(state);
+  start.raft.hard_state.commit = std::max(start.raft.hard_state.commit, applied);
+  const bool has_tables = tables.state.machine != nullptr;
+  start.is_contradicted = has_tables && applied > group.snapshot.index &&
+                          EntryAt(group, applied).term != tables.state.machine->applied().term;
+  for (storage::IndexRange range : group.lost) {
+    if (has_tables && range.first <= applied) {
+      start.lost_but_applied = std::min(range.last, applied);
+      range.first = start.lost_but_applied.next();
+    }
+    if (range.first <= range.last) start.lost.push_back(range);
+    for (LogIndex index = std::max(range.first, applied.next()); index <= range.last; ++index)
+      EntryAt(group, index).payload = MakeBytes("");
+  }
+  start.raft.entries = std::move(group.entries);
+  start.table_damage = tables.damage;
+  start.raft.lacks_payloads = !start.lost.empty();
+  start.raft.lacks_state = start.raft.lacks_payloads || !tables.damage.ok();
+  if (!start.raft.lacks_state) {
+    start.state = std::move(tables.state);
+  } else if (has_tables) {
+    tables.state.machine.reset();
+    context.retired.Close(std::move(tables.state.dir), std::move(tables.state.engine));
+  }
   return start;
 }
 
-absl::StatusOr<ReplicaStart> OpenRecovered(const storage::RecoveredGroup& group,
-                                           ReplicaContext& context) {
+absl::StatusOr<ReplicaStart> OpenRecovered(storage::RecoveredGroup group, ReplicaContext& context) {
   if (group.suspect) {
     return absl::DataLossError(
         "the log lost acknowledged records of this replica; it must be replaced");
   }
-  ReplicaState state;
-  const LogIndex last = group.entries.empty() ? group.snapshot.index : group.entries.back().index;
-  if (!group.generation.is_none()) {
-    FLOTILLA_ASSIGN_OR_RETURN(state, OpenAppliedState(group, last, context));
+  FLOTILLA_ASSIGN_OR_RETURN(OpenedTables tables,
+                            OpenTables(group, context.RepairsInPlace(), context));
+  const LogIndex last = LastIndexOf(group);
+  for (LogIndex next = LastNotNeeded(group, tables).next(); next <= last;) {
+    if (IsLost(group, next)) {
+      ++next;
+      continue;
+    }
+    absl::StatusOr<std::vector<raft::Entry>> entries =
+        context.log.LoadEntries(group.group, next, last);
+    // The node then opens the replica in the background, which finds out which entries are lost.
+    if (absl::IsDataLoss(entries.status()) && context.RepairsInPlace())
+      return absl::UnavailableError(entries.status().message());
+    FLOTILLA_RETURN_IF_ERROR(entries.status());
+    std::ranges::move(*entries, &EntryAt(group, next));
+    next = next + entries->size();
   }
-  ReplicaStart start = StartFrom(group, std::move(state), context.options.node);
-  if (!group.generation.is_none() && start.raft.applied < last) {
-    FLOTILLA_ASSIGN_OR_RETURN(
-        std::vector<raft::Entry> unapplied,
-        context.log.LoadEntries(group.group, start.raft.applied.next(), last));
-    std::move(unapplied.begin(), unapplied.end(),
-              start.raft.entries.end() - static_cast<std::ptrdiff_t>(unapplied.size()));
-  }
-  return start;
+  return StartFrom(std::move(group), std::move(tables), context);
 }
 
 std::vector<sharding::ShardDescriptor> BootstrapShards(uint32_t count) {

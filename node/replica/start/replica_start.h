@@ -3,6 +3,7 @@
 #ifndef FLOTILLA_NODE_REPLICA_START_REPLICA_START_H_
 #define FLOTILLA_NODE_REPLICA_START_REPLICA_START_H_
 
+#include <algorithm>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -28,19 +29,48 @@ struct ReplicaStart {
   uint64_t seed = 0;
   // The keys of a new child have aged since its parent applied the split.
   std::optional<MonoTime> split_at;
+  // With either of these, the replica runs without state (decision 56).
+  absl::Status table_damage{};
+  std::vector<storage::IndexRange> lost{};  // entries whose commands it has to fetch
+  // When to read the damaged tables again.
+  MonoTime check_tables_at{};
+  // The log has lost entries up to this one, and the tables contain them all.
+  LogIndex lost_but_applied{};
+  // The tables end with an entry that the log has overwritten, so they must be kept.
+  bool is_contradicted = false;
+};
+
+// A replica's tables: open, damaged, or neither if it waits for its first snapshot.
+struct OpenedTables {
+  ReplicaState state;
+  absl::Status damage;
 };
 
 // Opens a group that the log recovered, with its applied state. Blocking, at start only. kDataLoss
-// means that the replica must stay stopped and be repaired from its peers. Other errors lose no
-// data (see IsTransient).
-absl::StatusOr<ReplicaStart> OpenRecovered(const storage::RecoveredGroup& group,
-                                           ReplicaContext& context);
+// means that the replica must stay stopped and be replaced. Other errors lose no data (see
+// IsTransient).
+absl::StatusOr<ReplicaStart> OpenRecovered(storage::RecoveredGroup group, ReplicaContext& context);
 
-// The two halves of OpenRecovered. This one blocks; `last` is the log's last index.
-absl::StatusOr<ReplicaState> OpenAppliedState(const storage::RecoveredGroup& group, LogIndex last,
-                                              ReplicaContext& context);
-// `state` is empty for a replica that waits for its first snapshot.
-ReplicaStart StartFrom(const storage::RecoveredGroup& group, ReplicaState state, NodeId node);
+// The steps of OpenRecovered. The first one blocks, and reports damage as its error unless the
+// replica may run without state.
+absl::StatusOr<OpenedTables> OpenTables(const storage::RecoveredGroup& group, bool repairs_in_place,
+                                        ReplicaContext& context);
+// The replica needs the commands after this entry in memory.
+LogIndex LastNotNeeded(const storage::RecoveredGroup& group, const OpenedTables& tables);
+// `group` has those commands, unless they are lost.
+ReplicaStart StartFrom(storage::RecoveredGroup group, OpenedTables tables, ReplicaContext& context);
+
+inline LogIndex LastIndexOf(const storage::RecoveredGroup& group) {
+  return group.snapshot.index + group.entries.size();
+}
+inline raft::Entry& EntryAt(storage::RecoveredGroup& group, LogIndex index) {
+  return group.entries.at(index - group.snapshot.index.next());
+}
+inline bool IsLost(const storage::RecoveredGroup& group, LogIndex index) {
+  return std::ranges::any_of(group.lost, [index](const storage::IndexRange& range) {
+    return range.first <= index && index <= range.last;
+  });
+}
 
 // Whether the error that stopped a replica may be transient. Corruption is permanent, and a newer
 // format needs a newer build.

@@ -50,8 +50,8 @@ Ancestors CopyOf(std::initializer_list<uint64_t> replicas) {
 }
 
 ScrubPass PassOver(const raft::Configuration& group, const std::vector<std::string>& pages,
-                   const Copies& copies = {}) {
-  ScrubPass pass(group);
+                   const Copies& copies = {}, bool repairs_in_place = false) {
+  ScrubPass pass(group, repairs_in_place);
   for (const raft::Member& member : group.AllMembers()) {
     const auto copy = copies.find(member.replica.value());
     pass.NoteAncestors(member.replica, copy == copies.end() ? CopyOf({}) : copy->second);
@@ -85,6 +85,23 @@ TEST(ScrubPass, NobodyIsOutvotedUnlessOneMajorityAgreesOnEveryPage) {
   EXPECT_THAT(OutvotedAfter({"aab", "baa"}), IsEmpty());
   EXPECT_THAT(OutvotedAfter({"aab", "a-a"}), IsEmpty());
   EXPECT_THAT(OutvotedAfter({"aab", "abc"}), IsEmpty());
+}
+
+TEST(ScrubPass, AReplicaThatCannotReadAPageAbstainsOnlyOnThatPage) {
+  const raft::Configuration group = Voters(3);
+  const auto pass_over = [&](const std::vector<std::string>& pages) {
+    return PassOver(group, pages, {}, /*repairs_in_place=*/true);
+  };
+  for (const ScrubPass& pass : {pass_over({"a!a", "aa!"}), pass_over({"a!!"})}) {
+    EXPECT_THAT(pass.Repairable(group), ElementsAre(MemberOn(2), MemberOn(3)));
+    EXPECT_THAT(pass.Outvoted(group), IsEmpty());
+    EXPECT_FALSE(pass.AllAgree(group));
+  }
+  EXPECT_THAT(pass_over({"aba", "aa!"}).Outvoted(group), ElementsAre(MemberOn(2)));
+  // No replica could supply a copy, or the copy could have the wrong rows.
+  EXPECT_THAT(pass_over({"!aa", "a!a", "aa!"}).Repairable(group), IsEmpty());
+  EXPECT_THAT(pass_over({"!!-"}).Repairable(group), IsEmpty());
+  EXPECT_THAT(pass_over({"ab!"}).Repairable(group), IsEmpty());
 }
 
 TEST(ScrubPass, CopiesAreOneWitness) {

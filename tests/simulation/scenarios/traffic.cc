@@ -38,6 +38,9 @@ struct ItemKind {
   MessageKind operator()(const node::SnapshotData&) { return MessageKind::kSnapshotData; }
   MessageKind operator()(const node::SnapshotAnswer&) { return MessageKind::kSnapshotAnswer; }
   MessageKind operator()(const node::RepairRequest&) { return MessageKind::kRepairRequest; }
+  MessageKind operator()(const node::CopyRequest&) { return MessageKind::kRepairRequest; }
+  MessageKind operator()(const node::EntryRequest&) { return MessageKind::kRepairRequest; }
+  MessageKind operator()(const node::EntryAnswer&) { return MessageKind::kRepairRequest; }
   MessageKind operator()(const node::MembershipQuestion&) {
     return MessageKind::kMembershipQuestion;
   }

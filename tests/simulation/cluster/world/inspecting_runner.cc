@@ -41,7 +41,10 @@ void InspectingRunner::InspectReplica(NodeIndex node, const node::ReplicaStatus&
   };
   if (replica.failed) run_.record.Mark("cluster.replica_failed");
   const bool by_engine = run_.options.HasEngineFaults() && IsEngineFault(replica.failure);
-  if (replica.failed && !by_engine && !run_.HasBadDisk(node)) {
+  const bool makes_room = run_.record.marks().contains("log.replica_tables_dropped") &&
+                          (replica.failure == "it is starting again" ||
+                           replica.failure == "it has dropped its tables for a snapshot");
+  if (replica.failed && !by_engine && !makes_room && !run_.HasBadDisk(node)) {
     fail("the replica stopped itself: " + replica.failure);
   }
   const raft::RaftStatus& raft = replica.raft;
