@@ -142,6 +142,7 @@ flotilla_library(simulation_worlds
     cluster/world/library_clients.cc
     cluster/world/liveness_faults.cc
     cluster/world/log_audit.cc
+    cluster/world/log_loss_trials.cc
     cluster/world/machine_loss.cc
     cluster/world/member_changer.cc
     cluster/world/operation_requester.cc
@@ -207,7 +208,6 @@ flotilla_library(simulation_worlds
     cluster/world/library_clients.h
     cluster/world/liveness_faults.h
     cluster/world/log_audit.h
-    cluster/world/log_loss_trials.cc
     cluster/world/log_loss_trials.h
     cluster/world/machine_loss.h
     cluster/world/member_changer.h
@@ -307,6 +307,8 @@ flotilla_library(simulation_all
     worlds.cc
     cluster/healing_cluster.cc
     cluster/moving_world.cc
+    repair/disk_damage.cc
+    repair/repair_world.cc
     rollback/rollback_world.cc
     scrub/row_damage.cc
     scrub/scrub_world.cc
@@ -319,6 +321,8 @@ flotilla_library(simulation_all
     worlds.h
     cluster/healing_cluster.h
     cluster/moving_world.h
+    repair/disk_damage.h
+    repair/repair_world.h
     rollback/rollback_world.h
     scrub/row_damage.h
     scrub/scrub_world.h

@@ -6,6 +6,7 @@
 #include "tests/simulation/cluster/cluster_world.h"
 #include "tests/simulation/cluster/moving_world.h"
 #include "tests/simulation/raft/raft_world.h"
+#include "tests/simulation/repair/repair_world.h"
 #include "tests/simulation/rollback/rollback_world.h"
 #include "tests/simulation/scrub/scrub_world.h"
 #include "tests/simulation/store/store_world.h"
@@ -25,6 +26,7 @@ std::vector<NamedWorld> AllWorlds() {
       {"backup", RunBackupWorld, RequiredBackupMarks(), 25, kBackupRegressions},
       {"scrub", RunScrubWorld, RequiredScrubMarks(), 20, kScrubRegressions},
       {"rollback", RunRollbackWorld, RequiredRollbackMarks(), 20},
+      {"repair", RunRepairWorld, RequiredRepairMarks(), 20},
       {"upgrade", RunUpgradeWorld, RequiredUpgradeMarks(), 20},
       {"moving", RunMovingWorld, RequiredMovingMarks(), 20},
       // Together these get as many seeds as the store world, where each feature is rarer.
