@@ -197,6 +197,7 @@ class HealthCheck {
     // A cluster keeps serving while its metadata shard is down.
     const bool serves = live >= majority && shard.leader_node_id != 0;
     if (!serves && shard.shard_id != 0) unavailable_ = true;
+    remedies_[shard.shard_id] = RemedyForFailure(shard, /*has_majority=*/live >= majority);
     const uint64_t wanted = WantedVoters(shard);
     if (voters > 0 && voters < wanted) under_replicated_.push_back(shard.shard_id);
     const std::string of_voters = std::to_string(live) + " of " + CountOf(voters, "voter") + " up";
@@ -217,10 +218,6 @@ class HealthCheck {
 
   void ExamineVoter(const ShardReplica& replica, const ShardStatus& shard) {
     const std::string on = " on " + NameOf(replica.node_id);
-    if (replica.state == "failed") {
-      AddOfShard(shard.shard_id, "replica_failed", replica.node_id,
-                 "the replica" + on + " has failed" + WhyFailed(replica, shard));
-    }
     const bool live = IsLiveVoter(replica, shard);
     if (live && replica.state == "snapshot") {
       AddOfShard(shard.shard_id, "replica_lagging", replica.node_id,
@@ -232,13 +229,32 @@ class HealthCheck {
     }
   }
 
-  std::string WhyFailed(const ShardReplica& replica, const ShardStatus& shard) const {
-    const NodeStatus* const answer = AnswerOf(replica.node_id);
-    if (answer == nullptr) return "";
-    for (const ReplicaStatus& known : answer->replicas) {
-      if (known.shard_id == shard.shard_id) return ": " + known.failure;
+  // A recovery stops the cluster and may lose writes, so it comes after the nodes that may return.
+  const char* RemedyForFailure(const ShardStatus& shard, bool has_majority) const {
+    if (has_majority) {
+      return "check that node's disk; the replica is reopened or repaired automatically";
     }
-    return "";
+    const auto is_away = [this](const auto& node) { return AnswerOf(node.first) == nullptr; };
+    const auto is_member = [&shard](const auto& node) {
+      return shard.replicas.empty() ||
+             std::ranges::count(shard.replicas, node.first, &ShardReplica::node_id) > 0;
+    };
+    if (std::ranges::any_of(nodes_,
+                            [&](const auto& node) { return is_away(node) && is_member(node); })) {
+      return "check that node's disk, and bring back the nodes that are down; if they are lost, "
+             "see flotilla debug recover in docs/disaster-recovery.md";
+    }
+    return "check that node's disk; if the shard stays down, stop all nodes and run flotilla debug "
+           "recover, or restore a backup (docs/disaster-recovery.md)";
+  }
+
+  // A replica that could not be opened knows neither its slots nor its members, so this goes by the
+  // node's report and not by the shard's.
+  void ExamineFailure(const ReplicaStatus& replica, uint64_t node_id) {
+    if (replica.failure.empty()) return;
+    AddOfShard(replica.shard_id, "replica_failed", node_id,
+               "the replica on " + NameOf(node_id) + " has failed: " + replica.failure + "; " +
+                   remedies_[replica.shard_id]);
   }
 
   // The nodes of one host count once, because they can hold only one replica of a shard.
@@ -368,8 +384,10 @@ class HealthCheck {
     ExamineDisk(status);
     ExamineCertificate(status);
     ExamineKept(status);
-    for (const ReplicaStatus& replica : status.replicas) ExamineRows(replica, node.node_id);
-    if (status.directory.replica.has_value()) ExamineRows(*status.directory.replica, node.node_id);
+    for (const ReplicaStatus& replica : health::AllReplicasOf(status)) {
+      ExamineFailure(replica, node.node_id);
+      ExamineRows(replica, node.node_id);
+    }
     for (const NameFailure& failure : status.unresolved_names) {
       Add("name_unresolved", node.node_id,
           name + " cannot resolve the name " + failure.name + ": " + failure.why);
@@ -473,7 +491,8 @@ class HealthCheck {
   std::map<uint64_t, ClusterNode> nodes_;
   std::map<uint64_t, const NodeStatus*> answers_;
   std::map<Finding, std::vector<uint64_t>> of_shards_;
-  std::vector<uint64_t> under_replicated_;  // shards
+  std::vector<uint64_t> under_replicated_;    // shards
+  std::map<uint64_t, std::string> remedies_;  // for a failed replica, by shard
   ClusterHealth health_;
   bool recovered_ = false;
   bool unavailable_ = false;

@@ -53,9 +53,11 @@ void AddNodeProblems(const std::string& name, const NodeStatus& node, bool voter
   if (node.ready && node.directory.unknown_slots > 0) {
     problems.push_back(health::DescribeUnknownSlots(name, node));
   }
-  for (const ReplicaStatus& replica : node.replicas) {
+  for (const ReplicaStatus& replica : health::AllReplicasOf(node)) {
     if (replica.failure.empty()) continue;
-    problems.push_back("the replica of shard " + std::to_string(replica.shard_id) + " on " + name +
+    const std::string shard =
+        replica.shard_id == 0 ? "the metadata shard" : "shard " + std::to_string(replica.shard_id);
+    problems.push_back("the replica of " + shard + " on " + name +
                        " has failed: " + replica.failure);
   }
 }

@@ -11,15 +11,28 @@ std::string WhyNotReady(const NodeStatus& node) {
   if (node.phase != "serving") return node.phase + (node.detail.empty() ? "" : ", " + node.detail);
   if (node.disk_hung) return "its disk is hung";
   if (node.went_back_in_time) return "its data directory has gone back in time";
-  std::vector<ReplicaStatus> replicas = node.replicas;
-  if (node.directory.replica.has_value()) replicas.push_back(*node.directory.replica);
-  const auto has_failed = [](const ReplicaStatus& replica) { return !replica.failure.empty(); };
-  if (std::ranges::any_of(replicas, has_failed)) return "one of its replicas has failed";
   if (RefusesKeys(node)) return WhyKeysAreRefused(node);
+  const std::vector<ReplicaStatus> replicas = AllReplicasOf(node);
+  const auto has_failed = [](const ReplicaStatus& replica) { return !replica.failure.empty(); };
+  const auto waits = [&](const ReplicaStatus& replica) {
+    return !has_failed(replica) && replica.leader_node_id == 0;
+  };
+  if (std::ranges::any_of(replicas, has_failed) && std::ranges::none_of(replicas, waits)) {
+    return "one of its replicas has failed";
+  }
   return replicas.empty() ? "it holds no replicas" : "it is waiting for its shards' leaders";
 }
 
 }  // namespace
+
+std::vector<ReplicaStatus> AllReplicasOf(const NodeStatus& node) {
+  std::vector<ReplicaStatus> replicas = node.replicas;
+  if (node.directory.replica.has_value()) {
+    replicas.push_back(*node.directory.replica);
+    replicas.back().shard_id = 0;
+  }
+  return replicas;
+}
 
 bool RefusesKeys(const NodeStatus& node) {
   return node.phase == "serving" && node.users_state != UsersState::kCurrent;

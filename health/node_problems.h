@@ -4,10 +4,14 @@
 #define FLOTILLA_HEALTH_NODE_PROBLEMS_H_
 
 #include <string>
+#include <vector>
 
 #include "flotilla/cluster_status.h"
 
 namespace flotilla::health {
+
+// Includes the replica of the metadata shard, as shard 0.
+std::vector<ReplicaStatus> AllReplicasOf(const NodeStatus& node);
 
 // Whether the node has joined its cluster but refuses every request for a key.
 bool RefusesKeys(const NodeStatus& node);

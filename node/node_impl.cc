@@ -259,7 +259,10 @@ void NodeImpl::Tick() {
   replicas_->ReopenFailed();
   replicas_->ContinueKeeping();
   if (may_have_changed) replicas_->KeepMemoryBudgets();
-  was_ready_ = was_ready_ || Ready();
+  if (!was_ready_) {
+    ticks_with_leader_ += CountLeaders().led > 0;
+    was_ready_ = Ready();
+  }
   disk_->CheckSpaceWhenDue();
   if (state_.ticks % kTicksBetweenLogChecks == 0) {
     for (const ShardId shard : log_->GroupsPinningOldest()) replicas_->ShrinkLogOf(shard);
@@ -436,23 +439,31 @@ NodeStatus NodeImpl::Status() const {
   return status;
 }
 
-bool NodeImpl::Ready() const {
-  if (state_.phase != NodePhase::kServing || !replicas_->failed().empty() ||
-      replicas_->IsOpeningAny() || state_.disk_health.is_hung()) {
-    return false;
-  }
-  size_t led = 0;
-  size_t leaderless = 0;
+// A failed replica counts as neither, because the node still serves its other shards.
+NodeImpl::LeaderCount NodeImpl::CountLeaders() const {
+  LeaderCount count;
   for (const auto& [shard, replica] : replicas_->running()) {
-    if (replica->HasFailed()) return false;
+    if (replica->HasFailed()) continue;
     if (replica->HasLeader()) {
-      ++led;
+      ++count.led;
     } else if (replica->HasState()) {
-      ++leaderless;
+      ++count.leaderless;
     }
   }
-  // A node that was ready once stays so while any of its shards has a leader.
-  return led > 0 && (leaderless == 0 || was_ready_);
+  return count;
+}
+
+bool NodeImpl::Ready() const {
+  if (state_.phase != NodePhase::kServing || replicas_->IsBootstrappingAny() ||
+      state_.disk_health.is_hung()) {
+    return false;
+  }
+  // A starting node waits for the elections of all its shards, but not for one that cannot succeed.
+  constexpr int kElectionsToAwait = 3;
+  const bool has_waited =
+      was_ready_ || ticks_with_leader_ >= kElectionsToAwait * options_.raft.election_timeout_ticks;
+  const LeaderCount count = CountLeaders();
+  return count.led > 0 && (count.leaderless == 0 || has_waited);
 }
 
 }  // namespace flotilla::node

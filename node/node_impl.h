@@ -167,6 +167,11 @@ class NodeImpl final : public Node, public ClusterJoin::Listener {
   void ReportProgress();
   // Whether every replica that this node has, or should have, has caught up after a rollback.
   bool HasCaughtUp() const;
+  struct LeaderCount {
+    size_t led = 0;
+    size_t leaderless = 0;
+  };
+  LeaderCount CountLeaders() const;
   // Has the peers sought at the addresses in this node's replica of the metadata shard.
   void SeekStoredPeers();
   // Sends with the next turn, or at once if the node has stopped.
@@ -238,6 +243,7 @@ class NodeImpl final : public Node, public ClusterJoin::Listener {
   int64_t idle_period_ = 0;  // the time of the last tick, in units of kIdleInterval
   // The node has been ready at some time since its start.
   bool was_ready_ = false;
+  int64_t ticks_with_leader_ = 0;  // until then, the ticks at which some shard had a leader
   bool fatal_ = false;
   // The log has failed or is closing, and turns have ended.
   bool log_ended_ = false;

@@ -368,9 +368,10 @@ Replica* ReplicaTable::Owning(sharding::Slot slot) const {
   return nullptr;
 }
 
-bool ReplicaTable::IsOpeningAny() const {
-  return std::any_of(starting_.begin(), starting_.end(),
-                     [](const auto& each) { return each.second != nullptr; });
+bool ReplicaTable::IsBootstrappingAny() const {
+  return std::ranges::any_of(starting_, [this](const auto& each) {
+    return each.second != nullptr && !failed_.contains(each.first);
+  });
 }
 
 bool ReplicaTable::Knows(ShardId shard) const {

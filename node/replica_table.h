@@ -84,9 +84,8 @@ class ReplicaTable {
   const std::map<ShardId, std::shared_ptr<Replica>>& running() const { return running_; }
   const std::map<ShardId, FailedReplica>& failed() const { return failed_; }
   bool IsStartingAny() const { return !starting_.empty(); }
-  // Whether a replica is being bootstrapped or opened again. Callers may already ask for such a
-  // one.
-  bool IsOpeningAny() const;
+  // Whether a replica is being bootstrapped. Callers may already ask for such a one.
+  bool IsBootstrappingAny() const;
   // Whether a replica of the shard is here or was here.
   bool Knows(ShardId shard) const;
   // Whether this node has a replica of the shard, or has removed this one.

@@ -68,6 +68,22 @@ TEST(Node, IsReadyWhileItServesSomething) {
   EXPECT_TRUE(rig.RunUntil([&] { return !node.Ready(); }));
 }
 
+TEST(Node, ADamagedShardKeepsNoNodeFromBecomingReady) {
+  NodeRig rig(27, 3, 3, [](NodeOptions& options) { options.initial_shards = 2; });
+  rig.StartAll();
+  const auto all_are_ready = [&] {
+    return rig.node(1)->Ready() && rig.node(2)->Ready() && rig.node(3)->Ready();
+  };
+  ASSERT_TRUE(rig.RunUntil(all_are_ready));
+  for (const uint64_t id : {1, 2, 3}) rig.PowerOff(id);
+  // Node 1 keeps a sound replica that will never have a leader.
+  for (const uint64_t id : {2, 3})
+    ASSERT_TRUE(rig.machine(id).disk().RemoveTree("/data/shards/2").ok());
+  rig.StartAll();
+  EXPECT_TRUE(rig.RunUntil(all_are_ready));
+  EXPECT_TRUE(rig.node(2)->Status().replicas.back().failed);
+}
+
 TEST(Node, AcknowledgedWritesSurviveAPowerCutOfAllNodes) {
   NodeRig rig(4);
   rig.StartAll();

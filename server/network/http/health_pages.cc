@@ -59,8 +59,9 @@ HttpReply ReadyPage(const StatusBoard& board, const HttpQuery& query) {
   const bool is_hung = status.disk.condition == node::DiskCondition::kHung;
   checks.push_back({"disk", !is_hung && !status.log.disk_full,
                     is_hung ? "the disk is hung" : "the disk is full; writes are refused"});
+  // A failed replica may be the reason why the node serves nothing, but the node can do without it.
   for (const node::ReplicaStatus& replica : status.replicas) {
-    if (replica.failed) checks.push_back({"replica", false, replica.failure});
+    if (replica.failed && !report->ready) checks.push_back({"replica", false, replica.failure});
   }
   const bool is_joining = status.phase == node::NodePhase::kJoining;
   checks.push_back({"linearizable_read", report->ready,

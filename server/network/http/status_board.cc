@@ -48,10 +48,14 @@ void StatusBoard::Report() {
 // Later lags do not count, or one shard without a majority would take all its nodes out of service.
 void StatusBoard::TrackCatchingUp(StatusReport& report) {
   if (!report.ready) return;
-  std::set<ShardId> behind;
+  std::map<ShardId, MonoTime> behind;
   const auto examine = [&](const node::ReplicaStatus& replica) {
     const bool counts = !catching_up_.has_value() || catching_up_->contains(replica.shard);
-    if (counts && replica.is_behind) behind.insert(replica.shard);
+    if (!counts || !(replica.is_behind || replica.failed)) return;
+    const bool is_stuck = replica.failed || replica.raft.leader.node.is_none();
+    const MonoTime followed =
+        is_stuck && catching_up_.has_value() ? catching_up_->at(replica.shard) : report.when;
+    if (report.when - followed < kStuckAfter) behind[replica.shard] = followed;
   };
   for (const node::ReplicaStatus& replica : report.status.replicas) examine(replica);
   if (report.status.metadata.replica.has_value()) examine(*report.status.metadata.replica);

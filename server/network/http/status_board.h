@@ -4,9 +4,9 @@
 #define FLOTILLA_SERVER_NETWORK_HTTP_STATUS_BOARD_H_
 
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
-#include <set>
 
 #include "absl/base/thread_annotations.h"
 #include "base/clock.h"
@@ -29,6 +29,8 @@ struct StatusReport {
 class StatusBoard {
  public:
   static constexpr Duration kInterval = std::chrono::milliseconds(100);
+  // A replica that has failed or has no leader for this long no longer counts as catching up.
+  static constexpr Duration kStuckAfter = std::chrono::seconds(15);
 
   // All outlive the board. `on_ready` runs on the executor whenever readiness changed; at first it
   // is false.
@@ -59,7 +61,8 @@ class StatusBoard {
   std::function<bool()> knows_cluster_ = [] { return true; };
   PeerFailures peer_failures_;
   std::optional<WaitLog> wait_log_;
-  std::optional<std::set<ShardId>> catching_up_;  // unset until the node is ready; only shrinks
+  // When each of these replicas last had a leader. Unset until the node is ready; only shrinks.
+  std::optional<std::map<ShardId, MonoTime>> catching_up_;
   bool ready_ = false;
   bool stopped_ = false;
   TimerId timer_ = 0;

@@ -48,12 +48,10 @@ Wait ExplainWaitOfMember(const node::NodeStatus& status, bool knows_users,
   if (status.metadata.replica.has_value()) replicas.push_back(&*status.metadata.replica);
   std::set<NodeId> needed;
   bool lacks_leader = false;
+  const node::ReplicaStatus* failed = nullptr;
   for (const node::ReplicaStatus* replica : replicas) {
-    if (replica->failed) {
-      return {"a replica on this node has failed: " + replica->failure,
-              "check the disk; see docs/disk-failures.md"};
-    }
-    if (!replica->raft.leader.node.is_none()) continue;
+    if (replica->failed) failed = replica;
+    if (replica->failed || !replica->raft.leader.node.is_none()) continue;
     lacks_leader = true;
     for (const raft::Member& voter : replica->raft.configuration.voters) needed.insert(voter.node);
   }
@@ -63,6 +61,10 @@ Wait ExplainWaitOfMember(const node::NodeStatus& status, bool knows_users,
   }
   if (const std::string missing = DescribeMissing(needed, status, failures); !missing.empty()) {
     return {"waiting for a quorum; cannot reach " + missing, kBringBackNodes};
+  }
+  if (failed != nullptr) {
+    return {"a replica on this node has failed: " + failed->failure,
+            "check the disk; see docs/disk-failures.md"};
   }
   if (lacks_leader) return {"waiting for this node's shards to elect leaders", kAskForHealth};
   if (!knows_users) {

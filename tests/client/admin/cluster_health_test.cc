@@ -207,9 +207,33 @@ TEST_F(ClusterHealthTest, LaggingAndFailedReplicasAreNamed) {
   cluster_.nodes[0].replicas[0].members[1].snapshot_pending = true;
   cluster_.nodes[1].replicas[1].failure = "checksum mismatch";
   EXPECT_THAT(Problems(),
-              ElementsAre("shard 2: the replica on node 2 has failed: checksum mismatch",
+              ElementsAre("shard 2: the replica on node 2 has failed: checksum mismatch; check "
+                          "that node's disk; the replica is reopened or repaired automatically",
                           "shard 1: the replica on node 2 is receiving a snapshot",
                           "shard 2: 2 of 3 voters up"));
+}
+
+TEST_F(ClusterHealthTest, AReplicaThatCouldNotBeOpenedIsNamedWithItsCauseAndTheRemedy) {
+  const ReplicaStatus unopened = [] {
+    ReplicaStatus replica;
+    replica.shard_id = 2;
+    replica.failure = "000007.ldb is missing";
+    return replica;
+  }();
+  for (NodeStatus& node : cluster_.nodes) node.replicas[1] = unopened;
+  EXPECT_THAT(Problems(), testing::Contains(testing::AllOf(
+                              HasSubstr("shard 2: the replica on node 1 has failed: 000007.ldb"),
+                              HasSubstr("run flotilla debug recover, or restore a backup"))));
+  Silence(3);
+  EXPECT_THAT(Problems(), testing::Contains(HasSubstr("bring back the nodes that are down")));
+}
+
+TEST_F(ClusterHealthTest, AFailedReplicaOfTheMetadataShardIsNamedWithItsCause) {
+  cluster_.nodes[1].directory.replica->failure = "checksum mismatch";
+  const auto names_it = testing::Contains(
+      testing::AllOf(HasSubstr("the metadata shard"), HasSubstr("has failed: checksum mismatch")));
+  EXPECT_THAT(Problems(), names_it);
+  EXPECT_THAT(cluster_.problems(), names_it);
 }
 
 TEST_F(ClusterHealthTest, ALearnerIsMovingAndNotAProblem) {

@@ -33,6 +33,11 @@ TEST(ReopenBackoff, GrowsWhileFailuresFollowEachOther) {
   EXPECT_EQ(backoff.Failed(now) - now, std::chrono::seconds(1));
 }
 
+bool Serves(NodeRig& rig, uint64_t node) {
+  const ReplicaStatus replica = ReplicaOf(rig, node);
+  return !replica.failed && !replica.raft.leader.node.is_none();
+}
+
 TEST(ReplicaReopen, ServiceResumesAfterTwoEnginesFailed) {
   NodeRig rig(21);
   rig.StartAll();
@@ -52,8 +57,8 @@ TEST(ReplicaReopen, ServiceResumesAfterTwoEnginesFailed) {
   EXPECT_EQ(rig.Put(1, "k", "w").error.outcome, Outcome::kNotApplied);
 
   for (const uint64_t id : {1, 2}) rig.FailEngines(id, absl::OkStatus());
-  ASSERT_TRUE(rig.RunUntil([&] { return rig.node(1)->Ready() && rig.node(2)->Ready(); },
-                           std::chrono::seconds(40)));
+  ASSERT_TRUE(
+      rig.RunUntil([&] { return Serves(rig, 1) && Serves(rig, 2); }, std::chrono::seconds(40)));
   EXPECT_TRUE(rig.Put(rig.LeaderOf(), "after", "w").error.ok());
   for (const uint64_t id : {1, 2, 3}) {
     EXPECT_EQ(rig.Get(id, "k"), "unknown");
@@ -89,7 +94,7 @@ TEST(ReplicaReopen, WhatAFailedEngineWasGivenIsAppliedOnce) {
   }
   ASSERT_TRUE(rig.RunUntil([&] { return ReplicaOf(rig, 1).failed; }));
   rig.FailEngines(1, absl::OkStatus());
-  ASSERT_TRUE(rig.RunUntil([&] { return rig.node(1)->Ready(); }));
+  ASSERT_TRUE(rig.RunUntil([&] { return Serves(rig, 1); }));
   // Whatever was committed is applied once: by the old engine, or again by the new one.
   ASSERT_TRUE(rig.Write(1, IncrementCommand("n", 1)).error.ok());
   EXPECT_EQ(rig.Get(1, "n"), "12");
@@ -116,8 +121,8 @@ TEST(ReplicaReopen, AnErrorAtTheStartThatPassesCostsNoReplica) {
   EXPECT_TRUE(AllInitialNodesVote(rig));
 
   rig.FailEngines(node, absl::OkStatus());
-  ASSERT_TRUE(rig.RunUntil([&] { return rig.node(node)->Ready() && rig.Converged(); },
-                           std::chrono::seconds(31)));
+  ASSERT_TRUE(
+      rig.RunUntil([&] { return Serves(rig, node) && rig.Converged(); }, std::chrono::seconds(31)));
   EXPECT_EQ(ReplicaOf(rig, node).raft.self.replica, ReplicaId(node));
   EXPECT_EQ(rig.Get(node, "k"), "w");
   // What it was opened from is whole.

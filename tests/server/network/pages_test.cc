@@ -100,6 +100,28 @@ TEST_F(PagesTest, ARolloutWaitsUntilEachReplicaHasCaughtUpOnce) {
   EXPECT_EQ(status_if_behind(true, true), 200);
 }
 
+TEST_F(PagesTest, AReplicaThatCannotCatchUpHoldsUpOnlyARolloutAndOnlyBriefly) {
+  const HttpQuery caught_up{.values = {{"caught_up", ""}}};
+  node_.status.replicas[0].failed = true;
+  node_.status.metadata.replica.emplace().is_behind = true;
+  board_.Start();
+  EXPECT_EQ(ReadyPage(board_, {}).status, 200);
+  EXPECT_THAT(ReadyPage(board_, caught_up).body, HasSubstr("still behind: 2"));
+  clock_.Advance(StatusBoard::kStuckAfter);
+  board_.Start();
+  EXPECT_EQ(ReadyPage(board_, caught_up).status, 200);
+}
+
+TEST_F(PagesTest, ARolloutWaitsForAReplicaThatFollowsALeaderHoweverLongItTakes) {
+  node_.status.replicas[0].is_behind = true;
+  for (const uint64_t leader : {2, 2, 2, 0, 3}) {
+    node_.status.replicas[0].raft.leader.node = NodeId(leader);
+    board_.Start();
+    EXPECT_EQ(ReadyPage(board_, {.values = {{"caught_up", ""}}}).status, 503);
+    clock_.Advance(StatusBoard::kStuckAfter / 2);
+  }
+}
+
 TEST_F(PagesTest, ANodeWithAHungDiskIsAliveButNotReady) {
   node_.status.disk.condition = node::DiskCondition::kHung;
   board_.Start();
