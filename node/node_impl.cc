@@ -459,7 +459,7 @@ bool NodeImpl::Ready() const {
     return false;
   }
   // A starting node waits for the elections of all its shards, but not for one that cannot succeed.
-  constexpr int kElectionsToAwait = 3;
+  FLOTILLA_LIMIT(int64_t, kElectionsToAwait, 3, 1);
   const bool has_waited =
       was_ready_ || ticks_with_leader_ >= kElectionsToAwait * options_.raft.election_timeout_ticks;
   const LeaderCount count = CountLeaders();

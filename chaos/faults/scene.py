@@ -6,6 +6,7 @@ import collections
 import contextlib
 import json
 import random
+import re
 import subprocess
 import time
 from collections.abc import Callable, Iterable, Iterator
@@ -17,6 +18,7 @@ from chaos.connectivity import all_have_majorities
 HEAL_SECONDS_MAX = 120.0
 _LOOK_SECONDS = 0.1
 _FELT_SECONDS = 5.0
+_FAILED_REPLICA = re.compile(r"^flotilla_replica_failed\{.*\} 1$", re.MULTILINE)
 
 
 class Scene:
@@ -113,6 +115,10 @@ class Scene:
             for replica in shard["replicas"]:
                 if replica["state"] != "ok":
                     yield f"{name} is {replica['state']} on node {replica['node_id']}"
+        # Its node is ready, and the list has neither the metadata shard nor a former member.
+        for number in self.numbers:
+            if _FAILED_REPLICA.search(self.cluster.metrics(number)):
+                yield f"a replica on node {number} has failed"
 
 
 def _looks(seconds: float) -> Iterator[None]:

@@ -140,11 +140,16 @@ void WriteNode(PrometheusWriter& writer, const StatusReport& report) {
   WriteGauge(writer, "flotilla_replicas_kept", "Replicas that are kept until an operator decides.",
              Count(status.kept.size()));
   for (const ReplicaFamily& family : kReplicaFamilies) {
-    if (status.replicas.empty()) break;
+    // Nothing else would raise an alert for this replica, because its node is ready.
+    const bool has_metadata = family.name == "flotilla_replica_failed" &&
+                              status.metadata.replica.has_value() &&
+                              status.metadata.replica->failed;
+    if (status.replicas.empty() && !has_metadata) continue;
     writer.Family(family.name, "gauge", family.help);
     for (const Replica& replica : status.replicas) {
       writer.Sample(family.name, {{"shard", ToString(replica.shard)}}, family.value(replica));
     }
+    if (has_metadata) writer.Sample(family.name, {{"shard", "0"}}, 1);
   }
 }
 
