@@ -1,6 +1,7 @@
 flotilla_library(storage
   SOURCES
     durable_dir.cc
+    partial_state.cc
     disks/forgetful_disk.cc
     disks/forgetful_tree.cc
     disks/never_syncing_disk.cc
@@ -8,6 +9,7 @@ flotilla_library(storage
     disks/unsynced_contents.cc
     leveldb/compaction_plan.cc
     leveldb/compaction_room.cc
+    leveldb/damaged_table.cc
     leveldb/leveldb_checkpoint.cc
     leveldb/leveldb_compactions.cc
     leveldb/leveldb_database.cc
@@ -23,6 +25,7 @@ flotilla_library(storage
     leveldb/leveldb_overrides.cc
     leveldb/leveldb_reader.cc
     leveldb/leveldb_recovery.cc
+    leveldb/leveldb_salvage.cc
     leveldb/leveldb_status.cc
     leveldb/leveldb_table_check.cc
     leveldb/leveldb_tombstones.cc
@@ -55,6 +58,7 @@ flotilla_library(storage
     engine.h
     format_kinds.h
     log.h
+    partial_state.h
     disks/forgetful_disk.h
     disks/forgetful_tree.h
     disks/never_syncing_disk.h
@@ -63,6 +67,7 @@ flotilla_library(storage
     leveldb/block_cache.h
     leveldb/compaction_plan.h
     leveldb/compaction_room.h
+    leveldb/damaged_table.h
     leveldb/leveldb_checkpoint.h
     leveldb/leveldb_database.h
     leveldb/leveldb_durability.h
@@ -76,6 +81,7 @@ flotilla_library(storage
     leveldb/leveldb_overrides.h
     leveldb/leveldb_reader.h
     leveldb/leveldb_recovery.h
+    leveldb/leveldb_salvage.h
     leveldb/leveldb_status.h
     leveldb/leveldb_table_check.h
     leveldb/memory_only.h

@@ -8,6 +8,7 @@
 #include "base/status_macros.h"
 #include "storage/format_kinds.h"
 #include "storage/leveldb/leveldb_layouts.h"
+#include "storage/leveldb/leveldb_table_check.h"
 
 namespace flotilla::storage {
 namespace {
@@ -22,11 +23,7 @@ struct Fragment {
   std::string_view data;
 };
 
-// LevelDB stores checksums masked, because it computes checksums over data that holds checksums.
-uint32_t MaskedCrc(std::string_view data) {
-  const uint32_t crc = Crc32c(data);
-  return ((crc >> 15) | (crc << 17)) + 0xa282ead8u;
-}
+uint32_t MaskedCrc(std::string_view data) { return MaskCrc(Crc32c(data)); }
 
 // Walks the fragments of a log file; a bad fragment makes the rest of its block unreadable.
 class FragmentReader {

@@ -15,6 +15,9 @@ namespace flotilla::storage {
 
 bool IsLevelDBTable(std::string_view file_name);
 
+// LevelDB stores checksums masked, because it computes checksums over data that holds checksums.
+inline uint32_t MaskCrc(uint32_t crc) { return ((crc >> 15) | (crc << 17)) + 0xa282ead8u; }
+
 // A plain block begins with a row that shares 0 bytes with the key before it, and a compressed one
 // with its plain size.
 inline bool IsCompressedBlock(std::string_view start) { return !start.empty() && start[0] != 0; }

@@ -22,6 +22,7 @@ flotilla_test(storage
     leveldb_overrides_test.cc
     leveldb_priority_test.cc
     leveldb_recovery_test.cc
+    leveldb_salvage_test.cc
     log_crash_test.cc
     log_damage_test.cc
     log_dump_test.cc
