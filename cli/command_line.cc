@@ -347,6 +347,17 @@ void CommandLine::AddRecover(CLI::App& debug) {
       ->add_flag("--allow-empty", recover->allow_empty,
                  "Recreate shards without a surviving replica as empty shards")
       ->needs(apply);
+  command
+      ->add_option("--accept-loss", recover->accept_loss,
+                   "Recover without the rows that no replica can supply; the report names them, "
+                   "and gives the code")
+      ->needs(apply)
+      ->type_name("CODE");
+  command
+      ->add_option("--copies", recover->copies,
+                   "Copies of the data directories of nodes on other machines, which supply rows "
+                   "that are damaged here")
+      ->type_name("DIR");
   CLI::Option* surveys =
       command->add_option("--surveys", recover->surveys, "The survey files of all surviving nodes")
           ->type_name("FILE");

@@ -258,23 +258,35 @@ flotilla_library(node
 # Works on the folders of stopped nodes; only the command-line tool links it.
 flotilla_library(node_recovery
   SOURCES
+    recovery/assembled_rows.cc
+    recovery/assembly.cc
     recovery/dir_survey.cc
+    recovery/joined_log.cc
     recovery/offline_log.cc
     recovery/offline_recovery.cc
     recovery/open_txns.cc
     recovery/recovery_plan.cc
+    recovery/remaining_rows.cc
+    recovery/replica_sources.cc
     recovery/revived_state.cc
+    recovery/shard_loss.cc
     recovery/stopped_dir.cc
     recovery/survey.cc
     recovery/survivors.cc
   HEADERS
+    recovery/assembled_rows.h
+    recovery/assembly.h
     recovery/dir_survey.h
+    recovery/joined_log.h
     recovery/log_time_bound.h
     recovery/offline_log.h
     recovery/offline_recovery.h
     recovery/open_txns.h
     recovery/recovery_plan.h
+    recovery/remaining_rows.h
+    recovery/replica_sources.h
     recovery/revived_state.h
+    recovery/shard_loss.h
     recovery/stopped_dir.h
     recovery/survey.h
     recovery/survivors.h

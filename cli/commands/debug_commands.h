@@ -14,10 +14,12 @@ namespace flotilla::cli {
 struct DebugRecoverArguments {
   std::vector<std::string> dirs;
   std::vector<std::string> surveys;  // files
+  std::vector<std::string> copies;   // directories
   std::string save_survey;           // a file; empty: none is saved
   bool apply = false;
   std::string lost;  // "2,3"
   bool allow_empty = false;
+  std::string accept_loss;  // the code from the report
 };
 // Exit code 2, with nothing changed, if the confirmation differs from the plan.
 ExitCode RunDebugRecover(Context& context, const DebugRecoverArguments& arguments);

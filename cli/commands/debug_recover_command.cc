@@ -55,7 +55,9 @@ absl::Status CheckOwner(const std::vector<std::string>& dirs) {
   return absl::OkStatus();
 }
 
-bool IsConfirmed(const node::RecoveryPlan& plan, const DebugRecoverArguments& arguments) {
+bool IsConfirmed(const node::OfflineRecovery& recovery, const DebugRecoverArguments& arguments) {
+  const node::RecoveryPlan& plan = recovery.plan();
+  if (!recovery.losses().empty() && arguments.accept_loss != LossCodeOf(recovery)) return false;
   std::set<NodeId> named;
   std::istringstream list(arguments.lost);
   for (std::string item; std::getline(list, item, ',');) {
@@ -81,8 +83,8 @@ ExitCode SaveSurvey(Context& context, const node::OfflineRecovery& recovery,
 ExitCode Apply(Context& context, node::OfflineRecovery& recovery,
                const DebugRecoverArguments& arguments, StatusLine& line) {
   std::ostream& err = context.environment().err;
-  if (!IsConfirmed(recovery.plan(), arguments)) {
-    return ReportUsageError(err, "this recovery needs " + ConfirmationOf(recovery.plan()),
+  if (!IsConfirmed(recovery, arguments)) {
+    return ReportUsageError(err, "this recovery needs " + ConfirmationOf(recovery),
                             "run the command without --apply, and read its report first");
   }
   if (const absl::Status owned = CheckOwner(arguments.dirs); !owned.ok()) {
@@ -110,16 +112,18 @@ ExitCode RunDebugRecover(Context& context, const DebugRecoverArguments& argument
                                          (void)ReportFailure(err, why, kRunAgain);
                                          std::_Exit(kExitOther);
                                        });
-  std::vector<node::DirPlace> places;
-  for (const std::string& dir : arguments.dirs) {
-    places.push_back({dir, disk, clock, engines, pool, random});
-  }
+  const auto places_of = [&](const std::vector<std::string>& dirs) {
+    std::vector<node::DirPlace> places;
+    for (const std::string& dir : dirs) places.push_back({dir, disk, clock, engines, pool, random});
+    return places;
+  };
   auto surveys = ReadSurveys(disk, arguments.surveys);
   if (!surveys.ok())
     return ReportFailure(err, surveys.status(), "--save-survey writes a survey file");
   StatusLine line(context.environment());
   auto recovery = node::OfflineRecovery::Prepare(
-      places, *std::move(surveys), [&line](const std::string& what) { line.Show(what); });
+      places_of(arguments.dirs), *std::move(surveys),
+      [&line](const std::string& what) { line.Show(what); }, places_of(arguments.copies));
   line.Clear();
   if (!recovery.ok()) {
     return ReportFailure(err, recovery.status(),

@@ -3,8 +3,11 @@
 #include <set>
 #include <utility>
 
+#include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
+#include "base/crc32c.h"
 #include "base/decimal.h"
+#include "base/field_codec.h"
 #include "cli/commands/admin_operation.h"
 #include "cli/io/json_values.h"
 #include "cli/io/text_encoding.h"
@@ -52,13 +55,53 @@ std::set<NodeId> LostOf(const ShardPlan& shard, const RecoveryPlan& plan) {
 }
 
 std::string WhatMayBeMissing(const ShardPlan& shard) {
-  if (shard.fate == Fate::kKept || shard.lacks_nothing) return "nothing";
+  const std::string rows = "the rows that no replica can supply";
+  if (shard.fate == Fate::kKept || shard.lacks_nothing)
+    return shard.from.has_loss ? rows : "nothing";
   const std::string what = IsMetadata(shard) ? "drains, removals and operations" : "writes";
   if (shard.fate == Fate::kEmptied || !HasTime(shard)) return "all " + what;
-  return what + " acknowledged after " + TimeOf(shard);
+  return what + " acknowledged after " + TimeOf(shard) +
+         (shard.from.has_loss ? ", and " + rows : "");
 }
 
-void PrintShard(std::ostream& out, const ShardPlan& shard, const RecoveryPlan& plan) {
+// A bound that ends in a zero byte stands for the place just after a key.
+std::string DescribeKeys(const node::LostKeys& keys) {
+  if (keys.database == kv::kSystemKeyspace)
+    return "users, roles and other settings that the cluster stores";
+  const auto bound = [](const std::string& key, const char* at, const char* after) {
+    if (key.empty()) return std::string();
+    return key.back() == '\0' ? after + Quoted(key.substr(0, key.size() - 1)) : at + Quoted(key);
+  };
+  std::string text =
+      "keys" + bound(keys.from, " from ", " after ") + bound(keys.to, " before ", " through ");
+  if (keys.from.empty() && keys.to.empty()) text = "any keys";
+  if (keys.is_one_key()) text = "key " + Quoted(keys.from);
+  return text + (keys.database == 0 ? "" : " in database " + std::to_string(keys.database));
+}
+
+void PrintLoss(std::ostream& out, const node::ShardLoss& loss) {
+  // A log may name millions of keys.
+  constexpr size_t kInDoubtShown = 20;
+  for (const node::LostKeys& keys : loss.missing) out << "  LOST: " << DescribeKeys(keys) << "\n";
+  if (loss.sessions)
+    out << "  LOST: the sessions, so a write that a client retried may count twice or not at all\n";
+  if (loss.leases) out << "  LOST: any leases, with their keys and locks\n";
+  if (loss.txns) out << "  LOST: any open transactions across shards\n";
+  if (loss.bookkeeping)
+    out << "  LOST: the shard's record of its clock, slots or limits, which are estimated\n";
+  if (loss.in_doubt.empty()) return;
+  out << "  the entries from " << loss.replayed_from
+      << " on are applied without the lost rows, which may change their results\n";
+  for (size_t i = 0; i < std::min(loss.in_doubt.size(), kInDoubtShown); ++i) {
+    out << "  IN DOUBT: " << DescribeKeys(loss.in_doubt[i]) << "\n";
+  }
+  if (loss.in_doubt.size() > kInDoubtShown) {
+    out << "  IN DOUBT: " << loss.in_doubt.size() - kInDoubtShown << " more, which --json lists\n";
+  }
+}
+
+void PrintShard(std::ostream& out, const ShardPlan& shard, const node::OfflineRecovery& recovery) {
+  const RecoveryPlan& plan = recovery.plan();
   const sharding::ShardDescriptor& own = shard.descriptor;
   out << ShardName(own.shard);
   if (!IsMetadata(shard))
@@ -81,12 +124,18 @@ void PrintShard(std::ostream& out, const ShardPlan& shard, const RecoveryPlan& p
     if (from.descriptor.shard != own.shard) {
       out << ", with the rows that " << ShardName(from.descriptor.shard) << " had before the split";
     }
+    if (from.is_assembled) out << "\n  its rows are assembled from damaged replicas";
     out << "\n  known committed: up to entry " << from.committed
         << (HasTime(shard) ? ", " + TimeOf(shard) : "")
         << "\n  later entries kept: " << from.last - from.committed << ", with "
         << CountOf(from.commands_beyond, "command") << "\n";
   }
   out << "  may be missing: " << WhatMayBeMissing(shard) << "\n";
+  if (const auto loss = recovery.losses().find(own.shard); loss != recovery.losses().end()) {
+    PrintLoss(out, loss->second);
+  } else if (from.has_loss && recovery.Elsewhere().contains(shard.node)) {
+    out << "  the report on node " << shard.node << " names them\n";
+  }
   if (HoldsSystemRows(shard) && !shard.lacks_nothing) out << "  it holds the users and roles\n";
 }
 
@@ -120,15 +169,25 @@ void PrintNextStep(std::ostream& out, const node::OfflineRecovery& recovery, boo
     return;
   }
   if (!applied) {
-    out << "Nothing was changed. To recover without the lost nodes, which can never rejoin, repeat "
-           "the command with\n  "
-        << ConfirmationOf(plan) << "\n";
+    if (!recovery.losses().empty()) {
+      out << "Other replicas may have the lost rows: name every data directory, or a copy of it in "
+             "--copies.\n"
+             "The nodes delete the damaged files when they start, so copy any that you want to "
+             "keep.\n";
+    }
+    out << "Nothing was changed. To recover"
+        << (plan.lost.empty() ? "" : " without the lost nodes, which can never rejoin")
+        << ", repeat the command with\n  " << ConfirmationOf(recovery) << "\n";
     return;
   }
   out << "Recovered. The cluster's id is now " << plan.cluster << ".\n";
   if (const std::set<NodeId> elsewhere = recovery.Elsewhere(); !elsewhere.empty()) {
     out << "Before you start any node, run the same command on these nodes: "
         << JoinNodes(elsewhere) << ".\n";
+  }
+  if (plan.lost.empty()) {
+    out << "Start the nodes, and restart the clients (docs/disaster-recovery.md).\n";
+    return;
   }
   out << "Make sure that the lost nodes stay down. If all surviving nodes get new peer addresses,\n"
          "a lost node does not stop by itself, and may keep serving its clients.\n";
@@ -148,7 +207,7 @@ void PrintText(std::ostream& out, const node::OfflineRecovery& recovery, bool ap
     }
   }
   out << "\n";
-  for (const ShardPlan& shard : plan.shards) PrintShard(out, shard, plan);
+  for (const ShardPlan& shard : plan.shards) PrintShard(out, shard, recovery);
   out << "\n";
   PrintTxns(out, recovery, applied);
   PrintNextStep(out, recovery, applied);
@@ -163,7 +222,24 @@ ordered_json RecoveryJson(const std::set<NodeId>& nodes) {
   return ids;
 }
 
-ordered_json RecoveryJson(const ShardPlan& shard, const RecoveryPlan& plan) {
+ordered_json RecoveryJson(const std::vector<node::LostKeys>& ranges) {
+  ordered_json array = ordered_json::array();
+  for (const node::LostKeys& keys : ranges) {
+    array.push_back({{"database", keys.database},
+                     {"from", ordered_json::parse(ToJson(keys.from))},
+                     {"to", ordered_json::parse(ToJson(keys.to))}});
+  }
+  return array;
+}
+
+ordered_json RecoveryJson(const node::ShardLoss& loss) {
+  return {{"keys", RecoveryJson(loss.missing)}, {"keys_in_doubt", RecoveryJson(loss.in_doubt)},
+          {"sessions", loss.sessions},          {"leases", loss.leases},
+          {"transactions", loss.txns},          {"bookkeeping", loss.bookkeeping}};
+}
+
+ordered_json RecoveryJson(const ShardPlan& shard, const node::OfflineRecovery& recovery) {
+  const RecoveryPlan& plan = recovery.plan();
   constexpr const char* kFates[] = {"kept", "revived", "emptied"};
   ordered_json object = {{"shard_id", JsonId(shard.descriptor.shard)},
                          {"fate", kFates[static_cast<size_t>(shard.fate)]},
@@ -183,6 +259,9 @@ ordered_json RecoveryJson(const ShardPlan& shard, const RecoveryPlan& plan) {
   object["committed_time"] = HasTime(shard) ? ordered_json(TimeOf(shard)) : ordered_json();
   object["entries_beyond"] = shard.from.last - shard.from.committed;
   object["commands_beyond"] = shard.from.commands_beyond;
+  object["assembled"] = shard.from.is_assembled;
+  const auto loss = recovery.losses().find(shard.descriptor.shard);
+  if (loss != recovery.losses().end()) object["loss"] = RecoveryJson(loss->second);
   return object;
 }
 
@@ -210,7 +289,9 @@ ordered_json RecoveryJson(const node::OfflineRecovery& recovery, bool applied) {
           {{"shard_id", JsonId(shard)}, {"node_id", survey.node.value()}, {"why", replica.damage}});
     }
   }
-  for (const ShardPlan& shard : plan.shards) object["shards"].push_back(RecoveryJson(shard, plan));
+  for (const ShardPlan& shard : plan.shards)
+    object["shards"].push_back(RecoveryJson(shard, recovery));
+  if (!recovery.losses().empty()) object["loss_code"] = LossCodeOf(recovery);
   object["may_tear_transactions"] = plan.MayTearTxns();
   for (const node::OpenTxn& txn : recovery.open_txns()) {
     object["open_transactions"].push_back(RecoveryJson(txn));
@@ -226,9 +307,17 @@ void PrintRecoveryReport(Context& context, const node::OfflineRecovery& recovery
   PrintText(out, recovery, applied);
 }
 
-std::string ConfirmationOf(const RecoveryPlan& plan) {
+std::string LossCodeOf(const node::OfflineRecovery& recovery) {
+  std::string bytes;
+  FieldWriter{bytes}(recovery.losses());
+  return absl::StrCat(absl::Hex(Crc32c(bytes), absl::kZeroPad8));
+}
+
+std::string ConfirmationOf(const node::OfflineRecovery& recovery) {
+  const RecoveryPlan& plan = recovery.plan();
   return "--apply" + (plan.lost.empty() ? "" : " --lost " + JoinNodes(plan.lost)) +
-         (plan.Count(Fate::kEmptied) > 0 ? " --allow-empty" : "");
+         (plan.Count(Fate::kEmptied) > 0 ? " --allow-empty" : "") +
+         (recovery.losses().empty() ? "" : " --accept-loss " + LossCodeOf(recovery));
 }
 
 }  // namespace flotilla::cli

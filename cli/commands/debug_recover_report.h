@@ -12,7 +12,9 @@ namespace flotilla::cli {
 void PrintRecoveryReport(Context& context, const node::OfflineRecovery& recovery, bool applied);
 
 // The options with which an operator accepts the plan: "--apply --lost 2,3".
-std::string ConfirmationOf(const node::RecoveryPlan& plan);
+std::string ConfirmationOf(const node::OfflineRecovery& recovery);
+// A checksum of the lost rows, so that an operator accepts exactly the loss that was reported.
+std::string LossCodeOf(const node::OfflineRecovery& recovery);
 
 }  // namespace flotilla::cli
 

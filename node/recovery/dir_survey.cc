@@ -14,6 +14,7 @@
 #include "kv/metadata/metadata.h"
 #include "kv/rows/rows.h"
 #include "kv/state_machine.h"
+#include "node/recovery/assembly.h"
 #include "node/recovery/log_time_bound.h"
 #include "sharding/shard_map_codec.h"
 
@@ -52,21 +53,47 @@ class Rehearsal {
 
   absl::Status Run(ReplicaSurvey& survey) {
     FLOTILLA_RETURN_IF_ERROR(OpenState());
-    FLOTILLA_RETURN_IF_ERROR(ReadAllRows());
+    // This checks every checksum. The chosen replica becomes the only one, so a bad block must show
+    // while another can still be chosen.
+    FLOTILLA_RETURN_IF_ERROR(ReadAllRows(*state_));
+    JoinedLog log(group_.group);
+    log.Add(dir_, survey.last);
+    return FollowLog(log, survey);
+  }
+
+  absl::Status Run(const Assembly& assembly, ReplicaSurvey& survey) {
+    FLOTILLA_ASSIGN_OR_RETURN(const kv::AppliedState assembled, assembly.Applied());
+    auto rows = std::make_unique<AssembledRows>(assembled.index);
+    rows->Write(kv::StateMachine::InitialRows(assembled));
+    state_ = std::move(rows);
+    FLOTILLA_ASSIGN_OR_RETURN(machine_, kv::StateMachine::Load(*state_, group_.group));
+    if (IsMetadata()) FLOTILLA_RETURN_IF_ERROR(ReadAllRows(assembly.rows()));
+    return FollowLog(assembly.log(), survey);
+  }
+
+ private:
+  absl::Status FollowLog(const JoinedLog& log, ReplicaSurvey& survey) {
     // A suspect log has lost its entries, and the applied state is all that is left.
-    const LogIndex last = group_.suspect ? applied().index : survey.last;
+    const LogIndex last = group_.suspect ? applied().index : LastIndexOf(group_);
     if (applied().index < group_.snapshot.index || applied().index > last) {
+      if (applied().index > last) survey.true_end.reset();
       return absl::DataLossError("the applied index is outside the range of the log");
     }
     commit_ = std::max(group_.hard_state.commit, applied().index);
     FLOTILLA_RETURN_IF_ERROR(ReadAppliedStamps());
     NoteCommitted();
     NoteSplit();
-    const auto follow = [this](std::span<const raft::Entry> entries) {
-      for (const raft::Entry& entry : entries) FLOTILLA_RETURN_IF_ERROR(Follow(entry));
+    absl::Status followed;
+    const auto follow = [&](std::span<const raft::Entry> entries) {
+      for (const raft::Entry& entry : entries) FLOTILLA_RETURN_IF_ERROR(followed = Follow(entry));
       return absl::OkStatus();
     };
-    FLOTILLA_RETURN_IF_ERROR(dir_.ReadEntries(group_.group, applied().index.next(), last, follow));
+    const absl::Status read = log.Read(applied().index.next(), last, follow);
+    if (!followed.ok() || !absl::IsDataLoss(read)) FLOTILLA_RETURN_IF_ERROR(read);
+    // An unreadable entry ends what the replica can reach.
+    if (!read.ok() && survey.damage.empty()) {
+      survey.damage = "the log lost the command of entry " + ToString(applied().index.next());
+    }
     NoteState(applied().descriptor);
     if (time_bound_.stamps() < 2) {
       times_.unconfirmed.insert(group_.group);
@@ -83,7 +110,6 @@ class Rehearsal {
     return absl::OkStatus();
   }
 
- private:
   const kv::AppliedState& applied() const { return machine_->applied(); }
   bool IsMetadata() const { return group_.group == kv::kMetadataShard; }
 
@@ -97,10 +123,8 @@ class Rehearsal {
     return absl::OkStatus();
   }
 
-  // This checks every checksum. The chosen replica becomes the only one, so a bad block must show
-  // while another can still be chosen.
-  absl::Status ReadAllRows() {
-    const std::unique_ptr<storage::RowIterator> rows = state_->NewIterator();
+  absl::Status ReadAllRows(const storage::StateReader& state) {
+    const std::unique_ptr<storage::RowIterator> rows = state.NewIterator();
     for (rows->Seek(""); rows->Valid(); rows->Next()) {
       if (!IsMetadata() || !rows->key().starts_with(kv::DataRowKey(0, ""))) continue;
       FLOTILLA_ASSIGN_OR_RETURN(const kv::DataRow row, kv::DecodeDataRow(rows->value()));
@@ -235,13 +259,16 @@ absl::StatusOr<ReplicaSurvey> SurveyReplica(StoppedDir& dir, const storage::Reco
   if (group.suspect)
     survey.damage =
         "the replica is suspect: its log may lack acknowledged records, or its rows were outvoted";
-  if (group.generation.is_none()) return survey;
+  // A new replica awaits its first snapshot.
+  if (group.generation.is_none() && (group.suspect || survey.last.is_none())) return survey;
+  if (!group.suspect) survey.true_end = {survey.last_term, survey.last};
   const absl::Status read = Rehearsal(dir, group, mentions, times).Run(survey);
   if (absl::IsDataLoss(read)) {
     survey.damage = std::string(StdView(read.message()));
   } else if (!read.ok()) {
     return Annotate(read, "shard " + ToString(group.group));
   }
+  if (survey.damage.empty()) survey.true_end.reset();
   return survey;
 }
 
@@ -271,6 +298,35 @@ absl::StatusOr<NodeSurvey> SurveyDir(StoppedDir& dir, absl::FunctionRef<void(Sha
     }
   }
   return survey;
+}
+
+absl::StatusOr<bool> SurveyAssembly(StoppedDir& home, std::span<StoppedDir* const> sources,
+                                    const sharding::ShardDescriptor& shard, NodeSurvey& survey) {
+  ReplicaSurvey replica = survey.replicas.at(shard.shard);
+  Mentions mentions;
+  DirTimes times;
+  const auto assemble = [&]() -> absl::StatusOr<ShardLoss> {
+    FLOTILLA_ASSIGN_OR_RETURN(const std::unique_ptr<Assembly> assembly,
+                              Assembly::Begin(home, sources, shard, replica.true_end->index));
+    FLOTILLA_RETURN_IF_ERROR(
+        Rehearsal(home, *home.Find(shard.shard), mentions, times).Run(*assembly, replica));
+    return assembly->Finish(replica.last);
+  };
+  const absl::StatusOr<ShardLoss> loss = assemble();
+  if (absl::IsDataLoss(loss.status())) return false;
+  FLOTILLA_RETURN_IF_ERROR(loss.status());
+  for (auto& [id, claim] : mentions) survey.mentioned.push_back(std::move(claim));
+  // The metadata shard can learn the cluster anew, but cannot work with a part of its rows.
+  if (shard.shard == kv::kMetadataShard && !loss->empty()) return false;
+  const ReplicaSurvey& alone = survey.replicas.at(shard.shard);
+  if (!alone.states.empty() && replica.last <= alone.last) return false;
+  for (ReachableState& state : replica.states) {
+    state.is_assembled = true;
+    state.has_loss = !loss->empty();
+    if (!times.unconfirmed.empty()) state.committed_time = {};
+  }
+  survey.replicas[shard.shard] = replica;
+  return replica.last == LastIndexOf(*home.Find(shard.shard));
 }
 
 }  // namespace flotilla::node

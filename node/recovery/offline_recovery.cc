@@ -2,7 +2,9 @@
 
 #include <algorithm>
 #include <map>
+#include <optional>
 #include <set>
+#include <tuple>
 #include <utility>
 
 #include "base/status_macros.h"
@@ -10,6 +12,8 @@
 #include "node/recovery/dir_survey.h"
 #include "node/recovery/offline_log.h"
 #include "node/recovery/revived_state.h"
+#include "node/recovery/survivors.h"
+#include "node/replica/start/replica_start.h"
 #include "node/state/recovery_marks.h"
 
 namespace flotilla::node {
@@ -25,13 +29,35 @@ std::string PendingPath(const StoppedDir& dir) {
 }
 
 // The text of a damage names paths, which depend on how the directory was given. Times depend on
-// the clock of this machine.
+// the clock of this machine, and what is assembled depends on the other directories.
 NodeSurvey WithoutCircumstances(NodeSurvey survey) {
+  survey.mentioned.clear();
   for (auto& [shard, replica] : survey.replicas) {
+    if (replica.true_end.has_value()) {
+      replica.last = {};
+      replica.last_term = {};
+      replica.configuration = {};
+      replica.configuration_is_committed = replica.may_campaign = false;
+      replica.states.clear();
+      replica.owed_children.clear();
+    }
     if (!replica.damage.empty()) replica.damage = "damaged";
     for (ReachableState& state : replica.states) state.committed_time = {};
   }
   return survey;
+}
+
+// The newest slots that the surveys know for a shard whose replicas cannot be read.
+sharding::ShardDescriptor LastKnownSlots(ShardId shard, const std::vector<NodeSurvey>& surveys) {
+  sharding::ShardDescriptor newest{.shard = shard, .slot_range = {}, .version = 0};
+  const auto note = [&newest](const sharding::ShardDescriptor& known) {
+    if (known.shard == newest.shard && known.version > newest.version) newest = known;
+  };
+  std::ranges::for_each(BootstrapShards(surveys.front().bootstrap_shards), note);
+  for (const NodeSurvey& survey : surveys) {
+    for (const sharding::ShardClaim& claim : survey.mentioned) note(claim.descriptor);
+  }
+  return newest;
 }
 
 // The planned shards, and the children that kept shards may still make.
@@ -64,11 +90,18 @@ std::map<ShardId, storage::LogRecord> TombstonesFor(StoppedDir& dir, const Recov
   return tombstones;
 }
 
+absl::Status AppendToLog(StoppedDir& dir, const std::map<ShardId, storage::LogRecord>& records) {
+  const DirPlace& place = dir.place();
+  if (records.empty()) return absl::OkStatus();
+  return AppendOffline(dir.LogOptions(), place.disk, place.clock, place.random.Split(), records);
+}
+
 }  // namespace
 
 absl::StatusOr<OfflineRecovery> OfflineRecovery::Prepare(const std::vector<DirPlace>& dirs,
                                                          std::vector<NodeSurvey> surveys,
-                                                         OnProgress on_progress) {
+                                                         OnProgress on_progress,
+                                                         const std::vector<DirPlace>& copies) {
   OfflineRecovery recovery;
   recovery.on_progress_ = std::move(on_progress);
   recovery.surveys_ = std::move(surveys);
@@ -78,9 +111,42 @@ absl::StatusOr<OfflineRecovery> OfflineRecovery::Prepare(const std::vector<DirPl
     if (!dir.ok()) return Annotate(dir.status(), place.path);
     recovery.dirs_.push_back(*std::move(dir));
   }
+  FLOTILLA_RETURN_IF_ERROR(recovery.OpenCopies(copies));
   FLOTILLA_RETURN_IF_ERROR(recovery.AdoptPendingSurveys());
   FLOTILLA_RETURN_IF_ERROR(recovery.Survey());
   return recovery;
+}
+
+absl::Status OfflineRecovery::OpenCopies(const std::vector<DirPlace>& copies) {
+  for (const DirPlace& place : copies) {
+    on_progress_("reading the log of " + place.path);
+    auto copy = StoppedDir::Open(place);
+    if (!copy.ok()) return Annotate(copy.status(), place.path);
+    const ClusterId theirs = (*copy)->data().identity().cluster;
+    const auto is_related = [theirs](const auto& dir) {
+      const ClusterId ours = dir->data().identity().cluster;
+      return theirs == ours || IsRecoveredFrom(theirs, ours) || IsRecoveredFrom(ours, theirs);
+    };
+    if (std::ranges::none_of(dirs_, is_related)) {
+      return absl::InvalidArgumentError(place.path + " belongs to another cluster");
+    }
+    copies_.push_back(*std::move(copy));
+  }
+  return absl::OkStatus();
+}
+
+std::vector<StoppedDir*> OfflineRecovery::Sources() const {
+  std::vector<StoppedDir*> sources;
+  for (const auto& dir : dirs_) sources.push_back(dir.get());
+  for (const auto& copy : copies_) sources.push_back(copy.get());
+  return sources;
+}
+
+StoppedDir* OfflineRecovery::DirOf(NodeId node) const {
+  for (const auto& dir : dirs_) {
+    if (dir->data().identity().node == node) return dir.get();
+  }
+  return nullptr;
 }
 
 // A half recovered directory would lead to another plan, so the first run's surveys count.
@@ -110,8 +176,81 @@ absl::Status OfflineRecovery::Survey() {
   }
   std::ranges::sort(surveys_, {}, &NodeSurvey::node);
   FLOTILLA_ASSIGN_OR_RETURN(plan_, PlanRecovery(surveys_));
-  if (is_first_look) return absl::OkStatus();
-  for (const auto& dir : dirs_) FLOTILLA_RETURN_IF_ERROR(CheckMatchesSurvey(*dir));
+  if (is_first_look) {
+    // The first plan has shown that the directories belong together.
+    FLOTILLA_RETURN_IF_ERROR(SurveyAssemblies());
+    FLOTILLA_ASSIGN_OR_RETURN(plan_, PlanRecovery(surveys_));
+  } else {
+    for (const auto& dir : dirs_) FLOTILLA_RETURN_IF_ERROR(CheckMatchesSurvey(*dir));
+  }
+  return FindLosses(is_first_look);
+}
+
+// Assembles each shard without a majority whose most advanced log belongs to a damaged replica.
+absl::Status OfflineRecovery::SurveyAssemblies() {
+  std::map<ShardId, std::vector<NodeSurvey*>> holders;
+  for (NodeSurvey& survey : surveys_) {
+    for (const auto& [shard, replica] : survey.replicas) {
+      const bool is_sound = replica.damage.empty() && !replica.states.empty();
+      if (is_sound || replica.true_end.has_value()) holders[shard].push_back(&survey);
+    }
+  }
+  const Survivors survivors(surveys_);
+  for (auto& [shard, nodes] : holders) {
+    if (survivors.CanElect(shard)) continue;
+    std::ranges::stable_sort(nodes, std::greater(), [id = shard](const NodeSurvey* node) {
+      const ReplicaSurvey& replica = node->replicas.at(id);
+      return std::tuple(replica.true_end.value_or(LogEnd{replica.last_term, replica.last}),
+                        replica.damage.empty());
+    });
+    for (NodeSurvey* const node : nodes) {
+      if (node->replicas.at(shard).damage.empty()) break;
+      on_progress_("assembling " + NameOf(shard) + " from damaged replicas");
+      const absl::StatusOr<bool> is_assembled =
+          SurveyAssembly(*DirOf(node->node), Sources(), LastKnownSlots(shard, surveys_), *node);
+      if (!is_assembled.ok()) return Annotate(is_assembled.status(), NameOf(shard));
+      if (*is_assembled) break;
+    }
+  }
+  return absl::OkStatus();
+}
+
+bool OfflineRecovery::IsToRevive(const ShardPlan& shard, StoppedDir& dir) const {
+  const storage::RecoveredGroup* const group = dir.Find(shard.descriptor.shard);
+  const bool is_done = group != nullptr && group->replica == plan_.replica;
+  return shard.node == dir.data().identity().node && !is_done;
+}
+
+absl::StatusOr<std::pair<std::unique_ptr<Assembly>, ShardLoss>> OfflineRecovery::Assemble(
+    const ShardPlan& shard) {
+  const sharding::ShardDescriptor& source = shard.from.descriptor;
+  on_progress_("assembling " + NameOf(source.shard) + " from damaged replicas");
+  StoppedDir& home = *DirOf(shard.node);
+  const storage::RecoveredGroup* const group = home.Find(source.shard);
+  if (group == nullptr || group->snapshot.index > shard.from.last) {
+    return absl::FailedPreconditionError("the replica of " + NameOf(source.shard) +
+                                         " has changed since its survey");
+  }
+  FLOTILLA_ASSIGN_OR_RETURN(std::unique_ptr<Assembly> assembly,
+                            Assembly::Begin(home, Sources(), source, shard.from.last));
+  FLOTILLA_ASSIGN_OR_RETURN(ShardLoss loss, assembly->Finish(shard.from.last));
+  return std::pair(std::move(assembly), std::move(loss));
+}
+
+// A survey has no keys, and an earlier one may have been taken with other directories at hand.
+absl::Status OfflineRecovery::FindLosses(bool is_surveyed) {
+  for (ShardPlan& shard : plan_.shards) {
+    if (!shard.from.is_assembled) continue;
+    const auto survey = std::ranges::find(surveys_, shard.node, &NodeSurvey::node);
+    const bool is_at_end = shard.from.last == survey->replicas.at(shard.from.descriptor.shard).last;
+    if (is_surveyed && is_at_end && !shard.from.has_loss) continue;
+    StoppedDir* const home = DirOf(shard.node);
+    if (home == nullptr || !IsToRevive(shard, *home)) continue;
+    auto assembled = Assemble(shard);
+    if (!assembled.ok()) return Annotate(assembled.status(), NameOf(shard.descriptor.shard));
+    shard.from.has_loss = !assembled->second.empty();
+    if (shard.from.has_loss) losses_[shard.descriptor.shard] = std::move(assembled->second);
+  }
   return absl::OkStatus();
 }
 
@@ -156,14 +295,17 @@ absl::Status OfflineRecovery::Apply() {
         ReplaceFileDurably(dir->place().disk, PendingPath(*dir), EncodeSurveys(surveys_)));
   }
   for (StoppedDir* dir : unfinished) {
-    FLOTILLA_RETURN_IF_ERROR(Annotate(Rewrite(*dir), dir->place().path));
+    FLOTILLA_RETURN_IF_ERROR(Annotate(Revive(*dir), dir->place().path));
+  }
+  // Only now is no damaged replica needed any more.
+  for (StoppedDir* dir : unfinished) {
+    FLOTILLA_RETURN_IF_ERROR(Annotate(Finish(*dir), dir->place().path));
   }
   return absl::OkStatus();
 }
 
-absl::Status OfflineRecovery::Rewrite(StoppedDir& dir) {
+absl::Status OfflineRecovery::Revive(StoppedDir& dir) {
   const DirPlace& place = dir.place();
-  Identity identity = dir.data().identity();
   Generation generation;
   for (const storage::RecoveredGroup& group : dir.log().groups) {
     generation = std::max(generation, group.generation);
@@ -171,20 +313,44 @@ absl::Status OfflineRecovery::Rewrite(StoppedDir& dir) {
   std::map<ShardId, storage::LogRecord> records = TombstonesFor(dir, plan_, surveys_);
   for (const ShardPlan& shard : plan_.shards) {
     const ShardId id = shard.descriptor.shard;
-    const storage::RecoveredGroup* const group = dir.Find(id);
-    const bool is_done = group != nullptr && group->replica == plan_.replica;
-    if (shard.node != identity.node || is_done) continue;
+    if (!IsToRevive(shard, dir)) continue;
+    std::pair<std::unique_ptr<Assembly>, ShardLoss> assembled;
+    if (shard.from.is_assembled) {
+      FLOTILLA_ASSIGN_OR_RETURN(assembled, Assemble(shard));
+    }
+    const auto reported = losses_.find(id);
+    if (assembled.second != (reported == losses_.end() ? ShardLoss() : reported->second)) {
+      return absl::FailedPreconditionError("the damage to " + NameOf(id) +
+                                           " has changed since it was reported");
+    }
     on_progress_("rewriting " + NameOf(id) + " in " + place.path);
-    FLOTILLA_ASSIGN_OR_RETURN(RevivedState state,
-                              WriteRevivedState(dir, plan_, shard, ++generation));
+    FLOTILLA_ASSIGN_OR_RETURN(RevivedState state, WriteRevivedState(dir, plan_, shard, ++generation,
+                                                                    assembled.first.get()));
     records[id] = std::move(state.record);
     open_txns_.insert(open_txns_.end(), state.open_txns.begin(), state.open_txns.end());
   }
   // One batch commits them all, because one shard may be made of another's former state.
-  if (!records.empty()) {
-    FLOTILLA_RETURN_IF_ERROR(
-        AppendOffline(dir.LogOptions(), place.disk, place.clock, place.random.Split(), records));
+  return AppendToLog(dir, records);
+}
+
+absl::Status OfflineRecovery::Finish(StoppedDir& dir) {
+  const DirPlace& place = dir.place();
+  Identity identity = dir.data().identity();
+  // Replicas that become readable again must not elect a leader beside the revived one. But a
+  // recovery on another machine may yet need their rows.
+  std::map<ShardId, storage::LogRecord> marks;
+  const auto own = std::ranges::find(surveys_, identity.node, &NodeSurvey::node);
+  for (const ShardPlan& shard : plan_.shards) {
+    const ShardId id = shard.descriptor.shard;
+    const bool may_be_needed = shard.from.is_assembled && DirOf(shard.node) == nullptr;
+    if (shard.fate == ShardPlan::Fate::kKept || shard.node == identity.node || may_be_needed)
+      continue;
+    const storage::RecoveredGroup* const group = dir.Find(id);
+    if (group != nullptr && !group->suspect && own->replicas.at(id).true_end.has_value()) {
+      marks[id] = storage::SuspectRecord();
+    }
   }
+  FLOTILLA_RETURN_IF_ERROR(AppendToLog(dir, marks));
   identity.cluster = plan_.cluster;
   FLOTILLA_RETURN_IF_ERROR(dir.data().SaveIdentity(std::move(identity)));
   FLOTILLA_RETURN_IF_ERROR(

@@ -4,12 +4,15 @@
 #define FLOTILLA_NODE_RECOVERY_OFFLINE_RECOVERY_H_
 
 #include <functional>
+#include <map>
 #include <memory>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "node/recovery/assembly.h"
 #include "node/recovery/open_txns.h"
 #include "node/recovery/recovery_plan.h"
 #include "node/recovery/stopped_dir.h"
@@ -27,12 +30,18 @@ class OfflineRecovery {
   // `surveys` is empty if the directories are all that survives. Otherwise it covers every
   // survivor, these directories included. A directory in the middle of a recovery brings its own
   // surveys. kFailedPrecondition: a directory is in use, or differs from its survey.
+  //
+  // `copies` are copies of other survivors' directories. They only supply rows that are damaged
+  // here.
   static absl::StatusOr<OfflineRecovery> Prepare(const std::vector<DirPlace>& dirs,
                                                  std::vector<NodeSurvey> surveys,
-                                                 OnProgress on_progress);
+                                                 OnProgress on_progress,
+                                                 const std::vector<DirPlace>& copies = {});
 
   const RecoveryPlan& plan() const { return plan_; }
   const std::vector<NodeSurvey>& surveys() const { return surveys_; }
+  // Of the shards that Apply is to assemble in these directories. It fails rather than lose more.
+  const std::map<ShardId, ShardLoss>& losses() const { return losses_; }
   // The survivors whose directories are on other machines.
   std::set<NodeId> Elsewhere() const;
 
@@ -49,13 +58,24 @@ class OfflineRecovery {
   absl::Status Survey();
   absl::Status CheckMatchesSurvey(StoppedDir& dir) const;
   absl::StatusOr<NodeSurvey> SurveyOf(StoppedDir& dir) const;
-  absl::Status Rewrite(StoppedDir& dir);
+  absl::Status OpenCopies(const std::vector<DirPlace>& copies);
+  std::vector<StoppedDir*> Sources() const;
+  // Null if it is on another machine.
+  StoppedDir* DirOf(NodeId node) const;
+  bool IsToRevive(const ShardPlan& shard, StoppedDir& dir) const;
+  absl::Status SurveyAssemblies();
+  absl::StatusOr<std::pair<std::unique_ptr<Assembly>, ShardLoss>> Assemble(const ShardPlan& shard);
+  absl::Status FindLosses(bool is_surveyed);
+  absl::Status Revive(StoppedDir& dir);
+  absl::Status Finish(StoppedDir& dir);
 
   OnProgress on_progress_;
   std::vector<std::unique_ptr<StoppedDir>> dirs_;
+  std::vector<std::unique_ptr<StoppedDir>> copies_;
   std::set<NodeId> pending_;  // whose recovery was interrupted
   std::vector<NodeSurvey> surveys_;
   RecoveryPlan plan_;
+  std::map<ShardId, ShardLoss> losses_;
   std::vector<OpenTxn> open_txns_;
 };
 

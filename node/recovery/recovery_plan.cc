@@ -187,7 +187,7 @@ class Planner {
         const SlotRange& held = state.descriptor.slot_range;
         if (!held.Contains(own.slot_range.first) || !held.Contains(own.slot_range.last)) continue;
         const auto rank = std::tuple(source == own.shard, state.descriptor.version,
-                                     Survivors::RankOf(*best.survey, state.last));
+                                     Survivors::RankOf(*best.survey, state));
         if (rank < best_rank) continue;
         best_rank = rank;
         shard.fate = Fate::kRevived;
@@ -261,7 +261,7 @@ size_t RecoveryPlan::Count(Fate fate) const {
 bool RecoveryPlan::MayTearTxns() const {
   const auto may_lack_writes = [](const ShardPlan& shard) {
     return shard.descriptor.shard != kv::kMetadataShard && shard.fate != Fate::kKept &&
-           !shard.lacks_nothing;
+           (!shard.lacks_nothing || shard.from.has_loss);
   };
   // One of them is the metadata shard.
   return shards.size() > 2 && std::ranges::any_of(shards, may_lack_writes);

@@ -32,7 +32,7 @@ struct ShardPlan {
   NodeId node;
   // A state of the shard itself, or of the shard that it was split from.
   ReachableState from;
-  bool lacks_nothing = false;  // `from` is proven to hold every acknowledged write
+  bool lacks_nothing = false;  // the log of `from` is proven to hold every acknowledged write
 };
 
 struct RecoveryPlan {

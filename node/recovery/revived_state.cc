@@ -57,6 +57,25 @@ absl::StatusOr<Draft> CopyAndReplay(StoppedDir& dir, const ReachableState& from,
   return Draft{std::move(copy.engine), copy.machine->applied()};
 }
 
+absl::StatusOr<Draft> WriteAndReplay(StoppedDir& dir, const Assembly& assembly,
+                                     const ReachableState& from, const std::string& path) {
+  ReplicaState copy;
+  FLOTILLA_ASSIGN_OR_RETURN(copy.engine, dir.place().engines.Open(path, "", /*create=*/true));
+  FLOTILLA_RETURN_IF_ERROR(assembly.WriteTo(*copy.engine));
+  FLOTILLA_ASSIGN_OR_RETURN(copy.machine,
+                            kv::StateMachine::Load(*copy.engine, from.descriptor.shard));
+  FLOTILLA_RETURN_IF_ERROR(assembly.log().Read(
+      copy.machine->applied().index.next(), from.last,
+      [&copy](std::span<const raft::Entry> entries) { return Replay(copy, entries); }));
+  Draft draft{std::move(copy.engine), copy.machine->applied()};
+  // Some ranges may come from a replica that had not yet swept them.
+  if (!draft.state.descriptor.slot_range.HasAllSlots()) {
+    draft.state.sweep_from = kv::AllDataRowsBegin();
+    draft.state.owned_bytes_max = 0;
+  }
+  return draft;
+}
+
 absl::StatusOr<Draft> BeginEmpty(StoppedDir& dir, const ShardPlan& shard, const std::string& path) {
   Draft draft;
   FLOTILLA_ASSIGN_OR_RETURN(draft.engine, dir.place().engines.Open(path, "", /*create=*/true));
@@ -110,15 +129,17 @@ absl::StatusOr<std::string> AwaitDurable(storage::Engine& engine, LogIndex index
 }  // namespace
 
 absl::StatusOr<RevivedState> WriteRevivedState(StoppedDir& dir, const RecoveryPlan& plan,
-                                               const ShardPlan& shard, Generation generation) {
+                                               const ShardPlan& shard, Generation generation,
+                                               const Assembly* assembly) {
   Disk& disk = dir.place().disk;
   const std::string path = dir.data().GenerationPath(shard.descriptor.shard, generation);
   // An interrupted run may have left a part of it.
   FLOTILLA_RETURN_IF_ERROR(disk.RemoveTree(path));
   FLOTILLA_RETURN_IF_ERROR(disk.CreateDir(ParentDir(path)));
-  FLOTILLA_ASSIGN_OR_RETURN(Draft draft, shard.fate == ShardPlan::Fate::kRevived
-                                             ? CopyAndReplay(dir, shard.from, path)
-                                             : BeginEmpty(dir, shard, path));
+  FLOTILLA_ASSIGN_OR_RETURN(
+      Draft draft, assembly != nullptr ? WriteAndReplay(dir, *assembly, shard.from, path)
+                   : shard.fate == ShardPlan::Fate::kRevived ? CopyAndReplay(dir, shard.from, path)
+                                                             : BeginEmpty(dir, shard, path));
   LeadAlone(dir.data().identity(), plan, shard, dir.place().clock.WallNow(), draft.state);
   FLOTILLA_RETURN_IF_ERROR(
       draft.engine->Write(kv::StateMachine::InitialRows(draft.state), plan.index));

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "node/recovery/assembly.h"
 #include "node/recovery/open_txns.h"
 #include "node/recovery/recovery_plan.h"
 #include "node/recovery/stopped_dir.h"
@@ -18,9 +19,10 @@ struct RevivedState {
 };
 
 // Writes the state durably as `generation`, which is unused. The node's own replicas keep their
-// contents. Blocking.
+// contents. `assembly` is finished, or null unless the plan's state is assembled. Blocking.
 absl::StatusOr<RevivedState> WriteRevivedState(StoppedDir& dir, const RecoveryPlan& plan,
-                                               const ShardPlan& shard, Generation generation);
+                                               const ShardPlan& shard, Generation generation,
+                                               const Assembly* assembly);
 
 }  // namespace flotilla::node
 

@@ -9,7 +9,7 @@ namespace flotilla::node {
 
 namespace {
 
-constexpr RecordFormat kSurveyFormat{'Y', 1, "survey"};
+constexpr RecordFormat kSurveyFormat{'Y', kSurveyWithAssembly, "survey"};
 
 void PutMembersIfAny(std::string& out, const raft::Configuration& configuration) {
   PutString(out, configuration.voters.empty() ? "" : raft::EncodeConfiguration(configuration));
@@ -28,12 +28,19 @@ void ReplicaSurvey::Fields(auto& self, auto& codec) {
   codec(self.replica, self.damage, self.term, self.last_term, self.last);
   codec.Custom(self.configuration, PutMembersIfAny, TakeMembersIfAny);
   codec(self.configuration_is_committed, self.may_campaign, self.states, self.owed_children);
+  if (codec.Since(kSurveyWithAssembly)) codec(self.true_end);
   const bool needs_members = self.may_campaign || !self.states.empty();
   codec.Require(!needs_members || !self.configuration.voters.empty());
 }
 
 std::string EncodeSurveys(std::span<const NodeSurvey> surveys) {
-  return WithCrc32c(kSurveyFormat.Encode(std::vector(surveys.begin(), surveys.end())));
+  uint8_t version = 1;
+  for (const NodeSurvey& survey : surveys) {
+    for (const auto& [shard, replica] : survey.replicas) {
+      if (replica.true_end.has_value()) version = kSurveyWithAssembly;
+    }
+  }
+  return WithCrc32c(kSurveyFormat.Encode(std::vector(surveys.begin(), surveys.end()), version));
 }
 
 absl::StatusOr<std::vector<NodeSurvey>> DecodeSurveys(std::string_view bytes) {

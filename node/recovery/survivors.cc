@@ -13,20 +13,21 @@ Survivors::Survivors(std::span<const NodeSurvey> surveys) {
   for (const auto& [node, survey] : nodes_) {
     for (const auto& [shard, replica] : survey->replicas) {
       if (replica.states.empty()) continue;
+      // The shard's own leader repairs such a replica.
+      if (replica.states.back().is_assembled && CanElect(shard)) continue;
       readable_.emplace(shard, SurvivingReplica{node, &replica});
       SurvivingReplica& best = most_advanced_[shard];
       // Among equals, the one that knows most to be committed leaves the least in doubt.
       const auto rank = [](const ReplicaSurvey& one) {
-        return std::tuple(RankOf(one, one.last), one.states.back().committed);
+        return std::tuple(RankOf(one, one.states.back()), one.states.back().committed);
       };
       if (best.survey == nullptr || rank(replica) > rank(*best.survey)) best = {node, &replica};
     }
   }
 }
 
-std::optional<Survivors::LogEnd> Survivors::EndOfVoter(ShardId shard,
-                                                       const raft::Configuration& configuration,
-                                                       ReplicaId id) const {
+std::optional<LogEnd> Survivors::EndOfVoter(ShardId shard, const raft::Configuration& configuration,
+                                            ReplicaId id, bool needs_tables) const {
   const std::vector<raft::Member> members = configuration.AllMembers();
   const NodeId node = std::ranges::find(members, id, &raft::Member::replica)->node;
   if (!Includes(node)) return std::nullopt;
@@ -37,6 +38,7 @@ std::optional<Survivors::LogEnd> Survivors::EndOfVoter(ShardId shard,
   }
   if (const auto found = survey.replicas.find(shard); found != survey.replicas.end()) {
     const ReplicaSurvey& replica = found->second;
+    if (replica.replica == id && !needs_tables && !replica.damage.empty()) return replica.true_end;
     if (replica.replica != id || !replica.damage.empty()) return std::nullopt;
     return EndOf(replica);
   }
@@ -69,7 +71,8 @@ bool Survivors::HoldEveryCommit(ShardId shard) const {
   const ReplicaSurvey& best = *most_advanced_.at(shard).survey;
   // Under an uncommitted configuration, a majority of the one before may have gone on.
   return best.configuration_is_committed && !raft::IsQuorum(best.configuration, [&](ReplicaId id) {
-           return !EndOfVoter(shard, best.configuration, id).has_value();
+           const auto end = EndOfVoter(shard, best.configuration, id, /*needs_tables=*/false);
+           return !end.has_value() || *end > EndOf(best);
          });
 }
 

@@ -18,11 +18,13 @@ struct SurvivingReplica {
 
 class Survivors {
  public:
-  // Orders the states of one shard's replicas: by the end of the log, as an election does. Among
-  // equal logs a sound replica goes first, since a damaged one may have wrong rows.
-  using Rank = std::tuple<Term, LogIndex, bool>;
-  static Rank RankOf(const ReplicaSurvey& replica, LogIndex last) {
-    return {replica.last_term, last, replica.damage.empty()};
+  // Orders the states of one shard's replicas. One that has all its rows goes first, and then the
+  // end of the log decides, as in an election. Among equal logs a suspect replica goes last, since
+  // it may have wrong rows.
+  using Rank = std::tuple<bool, Term, LogIndex, bool, bool>;
+  static Rank RankOf(const ReplicaSurvey& replica, const ReachableState& state) {
+    return {!state.has_loss, replica.last_term, state.last, replica.damage.empty(),
+            replica.true_end.has_value()};
   }
 
   // The surveys are of different nodes, and outlive this object.
@@ -40,21 +42,15 @@ class Survivors {
   bool CanElect(ShardId shard) const;
   // Whether a majority of these members can vote in the shard, once they have made their replicas.
   bool HaveMajority(ShardId shard, const raft::Configuration& configuration) const;
-  // Whether every majority includes an undamaged survivor, so that the most advanced one has every
-  // committed entry. Precondition: the shard is in most_advanced().
+  // Whether every majority includes a survivor with a sound log that the most advanced one is not
+  // behind, so that it has every committed entry. Precondition: the shard is in most_advanced().
   bool HoldEveryCommit(ShardId shard) const;
 
  private:
-  struct LogEnd {
-    Term term;
-    LogIndex index;
-
-    friend auto operator<=>(const LogEnd&, const LogEnd&) = default;
-  };
   static LogEnd EndOf(const ReplicaSurvey& replica) { return {replica.last_term, replica.last}; }
-  // nullopt if the member will never vote again.
+  // nullopt if the member has lost its log, or its tables if those are needed.
   std::optional<LogEnd> EndOfVoter(ShardId shard, const raft::Configuration& configuration,
-                                   ReplicaId id) const;
+                                   ReplicaId id, bool needs_tables = true) const;
 
   std::map<NodeId, const NodeSurvey*> nodes_;
   std::map<ShardId, SurvivingReplica> most_advanced_;

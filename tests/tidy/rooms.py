@@ -46,7 +46,7 @@ ROOMS = {
                          "replica/members replica/log",
         "replica": "api peer state scrub replica/shared replica/start replica/serving "
                    "replica/members replica/snapshots replica/log replica/split",
-        "recovery": "api state replica/start",
+        "recovery": "api peer state replica/start",
         ".": "api peer requests state placement txn replica replica/shared replica/start "
              "replica/log",
     },

@@ -18,17 +18,19 @@ constexpr LogIndex kBootstrapIndex{1};
 constexpr Term kBootstrapTerm{1};
 FLOTILLA_LIMIT(Duration, kFlushWatch, 1s, 100ms);
 
+}  // namespace
+
 kv::AppliedState BootstrapState(const sharding::ShardDescriptor& descriptor,
-                                const ReplicaContext& context) {
+                                const Identity& identity) {
   kv::AppliedState state;
   state.index = kBootstrapIndex;
   state.term = kBootstrapTerm;
   state.descriptor = descriptor;
-  const BootstrapPlan& plan = context.dir.identity().plan;
+  const BootstrapPlan& plan = identity.plan;
   // Client limits do not apply to the metadata shard's rows and transactions.
   if (descriptor.shard != kv::kMetadataShard) state.limits = plan.limits;
   state.session_limits = plan.session_limits;
-  const BootstrapGroup group = InitialNodesOf(descriptor.shard, context.dir.identity());
+  const BootstrapGroup group = InitialNodesOf(descriptor.shard, identity);
   uint64_t replica = 0;
   for (const NodeAddress& initial_node : group.members) {
     state.configuration.voters.push_back({initial_node.node, ReplicaId(++replica)});
@@ -38,6 +40,8 @@ kv::AppliedState BootstrapState(const sharding::ShardDescriptor& descriptor,
   state.configuration_index = kBootstrapIndex;
   return state;
 }
+
+namespace {
 
 raft::Member OwnMember(const raft::Configuration& configuration, NodeId node) {
   for (const raft::Member& member : configuration.voters) {
@@ -53,7 +57,7 @@ class Bootstrap : public std::enable_shared_from_this<Bootstrap> {
  public:
   Bootstrap(const sharding::ShardDescriptor& descriptor, ReplicaContext& context,
             ReplicaStarted done)
-      : state_(BootstrapState(descriptor, context)),
+      : state_(BootstrapState(descriptor, context.dir.identity())),
         generation_(context.NewGeneration()),
         dir_(context.PathOfUnnamed(descriptor.shard, generation_)),
         context_(context),

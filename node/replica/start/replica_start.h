@@ -57,6 +57,9 @@ struct BootstrapGroup {
   NodeId first_leader;               // campaigns at once: nobody has to time out
 };
 BootstrapGroup InitialNodesOf(ShardId shard, const Identity& identity);
+// The first state of every replica in that group.
+kv::AppliedState BootstrapState(const sharding::ShardDescriptor& descriptor,
+                                const Identity& identity);
 
 using ReplicaStarted = std::function<void(absl::StatusOr<ReplicaStart>)>;
 

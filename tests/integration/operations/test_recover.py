@@ -1,7 +1,9 @@
 """`flotilla debug recover` on real nodes that have lost their majority for good."""
 
 import binascii
+import contextlib
 import datetime
+import functools
 import itertools
 import json
 import os
@@ -217,6 +219,95 @@ def test_a_damaged_replica_is_passed_over_and_surveys_carry_the_plan(
     wait_until(whole.start().is_ready, "the survivors serve")
     wait_until(lambda: damaged.has_logged("replica_removed"), "the damaged replica has gone")
     assert tool.scan(damaged) == {"k": "k"}
+
+
+# The log is trimmed early, so that the tables have the only copy of most rows.
+FLUSH_OFTEN = (*ONE_SHARD, "--log.flush-after=1MiB", "--log.segment-size=1MiB", "--log.budget=4MiB")
+
+
+def fill_tables(cluster: GrpcCluster) -> dict[str, str]:
+    """Writes each key twice, and stops the cluster. Returns the second values."""
+    rows = {}
+    with connect(cluster.leader()) as client:
+        for turn, number in itertools.product(("old", "new"), range(60)):
+            key = f"k{number:02}"
+            rows[key] = f"<{turn} {key}>{os.urandom(25_000).hex()}"
+            client.put(key, rows[key])
+    for node in cluster.nodes:
+        wait_until(functools.partial(tables_with, node, "<new k30>"), "the rows are flushed")
+        await_catching_up(node, cluster.leader())
+    cluster.stop()
+    return rows
+
+
+def tables_with(node: Node, text: str) -> list[pathlib.Path]:
+    found = []
+    for table in (node.data / "shards/1").rglob("*.ldb"):
+        with contextlib.suppress(FileNotFoundError):
+            if text.encode() in table.read_bytes():
+                found.append(table)
+    return found
+
+
+def damage_value(node: Node, key: str) -> None:
+    for table in tables_with(node, f"<new {key}>"):
+        table.write_bytes(table.read_bytes().replace(f"<new {key}>".encode(), b"<bad row>"))
+
+
+@pytest.mark.parametrize("by_surveys", [False, True])
+def test_a_shard_is_assembled_from_three_damaged_replicas(
+        make_cluster: MakeCluster, tool: Tool, tmp_path: pathlib.Path, by_surveys: bool) -> None:
+    cluster = make_cluster(flags=FLUSH_OFTEN).start()
+    rows = fill_tables(cluster)
+    for node, key in zip(cluster.nodes, ("k05", "k06", "k20")):
+        damage_value(node, key)
+    runs = [[node.data for node in cluster.nodes]]
+    if by_surveys:
+        surveys = [tmp_path / f"{node.number}.survey" for node in cluster.nodes]
+        runs = [[node.data] for node in cluster.nodes]
+        for run, survey in zip(runs, surveys):
+            others = [shutil.copytree(node.data, tmp_path / f"copy-{survey.stem}-{node.number}",
+                                      ignore=shutil.ignore_patterns("RESERVE"))
+                      for node in cluster.nodes if node.data != run[0] and survey == surveys[0]]
+            run += ["--copies", *others] if others else []
+            tool.run("debug", "recover", *run, "--save-survey", survey)
+            run += ["--surveys", *surveys]
+    for run in runs:
+        shard = tool.recover(*run, "--apply")["shards"][0]
+        assert (shard["assembled"], shard["may_be_missing"]) == (True, "nothing")
+    for node in cluster.nodes:
+        node.start()
+    assert tool.scan(cluster.leader()) == rows
+
+
+def test_rows_that_no_replica_has_are_named_and_need_consent(
+        make_cluster: MakeCluster, tool: Tool) -> None:
+    cluster = make_cluster(size=1, flags=FLUSH_OFTEN).start()
+    node, = cluster.nodes
+    rows = fill_tables(cluster)
+    damage_value(node, "k05")
+    before = contents(node.data)
+    text = tool.run("debug", "recover", node.data).stdout
+    assert 'LOST: keys after "k04" through "k05"' in text
+    code = tool.recover(node.data)["loss_code"]
+    assert text.endswith(f"--apply --accept-loss {code}\n")
+    for wrong in ([], ["--allow-empty"], ["--accept-loss", "00000000"]):
+        assert code in tool.refusal(node.data, "--apply", *wrong, code=2)
+    assert contents(node.data) == before
+    tool.recover(node.data, "--apply", "--accept-loss", code)
+    wait_until(node.start().is_ready, "the node serves")
+    del rows["k05"]
+    assert tool.scan(node) == rows
+
+
+def test_a_failed_replica_of_the_metadata_shard_raises_an_alert_on_a_ready_node(
+        make_cluster: MakeCluster) -> None:
+    cluster = make_cluster(size=1, flags=ONE_SHARD).start()
+    node, = cluster.nodes
+    cluster.stop()
+    shutil.rmtree(node.data / "shards/1000000000")
+    wait_until(node.start().is_ready, "the node serves")
+    assert 'flotilla_replica_failed{shard="0"} 1' in node.get_page("/metrics")[1]
 
 
 def test_a_shard_of_which_nothing_is_left_needs_its_own_consent(
