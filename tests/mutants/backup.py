@@ -9,6 +9,9 @@ BROKEN = ("cannot be restored", "backup create fails", "backup prune fails")
 WRONG = ("lost write", "write from the future", "wrong contents")
 VERSION = ("version given out twice",)
 LIVE = ("live restore",)
+NEEDLESS = ("needless loss",)
+# Wrong rows also trip the replay, or the nodes that run on them.
+WRONG_ROWS = (*WRONG, "lost session", "recovery fails", "liveness", "half a transaction")
 TORN = ("half a transaction",)
 
 ARCHIVER = "backup/archiver.cc"
@@ -17,6 +20,11 @@ KEY_WRITER = "backup/key_writer.cc"
 PRUNE = "backup/prune.cc"
 RESTORE = "backup/restore.cc"
 REVIVED = "node/recovery/revived_state.cc"
+ASSEMBLY = "node/recovery/assembly.cc"
+ASSEMBLED = "node/recovery/assembled_rows.cc"
+REMAINING = "node/recovery/remaining_rows.cc"
+SALVAGE = "storage/leveldb/leveldb_salvage.cc"
+TABLE = "storage/leveldb/damaged_table.cc"
 
 mutant = functools.partial(mutants.mutant, world="backup")
 
@@ -133,13 +141,8 @@ MUTANTS = [
     mutant("recovery_prefers_longer_log",
            "A deposed leader's long log wins over one of a newer term.",
            "node/recovery/survivors.h",
-           "std::tuple<Term, LogIndex, bool>;\n"
-           "  static Rank RankOf(const ReplicaSurvey& replica, LogIndex last) {\n"
-           "    return {replica.last_term, last, replica.damage.empty()};",
-           "std::tuple<LogIndex, Term, bool>;\n"
-           "  static Rank RankOf(const ReplicaSurvey& replica, LogIndex last) {\n"
-           "    return {last, replica.last_term, replica.damage.empty()};",
-           WRONG),
+           "{!state.has_loss, replica.last_term, state.last,",
+           "{!state.has_loss, Term(), state.last,", WRONG),
     mutant("recovery_finishes_before_new_identity",
            "A folder counts as recovered under its former cluster id.",
            "node/recovery/offline_recovery.cc",
@@ -152,4 +155,29 @@ MUTANTS = [
            "kFinishedRecoveryFile)));\n"
            "  FLOTILLA_RETURN_IF_ERROR(dir.data().SaveIdentity(std::move(identity)));\n",
            ("recovery fails",)),
+    mutant("recovery_assembles_nothing", "One damaged block makes a replica useless.",
+           "node/recovery/offline_recovery.cc", "if (survivors.CanElect(shard)) continue;",
+           "if (survivors.CanElect(shard) || !nodes.empty()) continue;", NEEDLESS),
+    mutant("salvage_shows_older_levels", "A replaced row comes back from beneath a damaged block.",
+           SALVAGE, "if (cursor.unknown().Contains(key_)) return true;", "", WRONG_ROWS),
+    mutant("salvage_overlooks_damaged_block", "The rows of a damaged block count as absent.",
+           TABLE, "table.unknown.Add(KeysBetween(opened, listed, previous, version));", "",
+           WRONG_ROWS),
+    mutant("salvage_overlooks_end_of_table", "The rows behind a cut count as absent.",
+           TABLE, 'table.unknown.Add(KeysBetween(opened, listed, previous, ""));', "", WRONG_ROWS),
+    mutant("salvage_needs_the_index", "A damaged index costs the whole table.",
+           TABLE, "if (read.ok()) read = FindSoundRows(disk, listed, table);",
+           'if (read.ok()) read = absl::DataLossError("");', NEEDLESS),
+    mutant("assembly_ignores_entries_between_flushes", "A row of another index counts as current.",
+           ASSEMBLY, "  usable.Remove(changes.rows);\n  // Nothing", "  // Nothing", WRONG_ROWS),
+    mutant("assembly_replays_no_older_flush", "What the log has changed counts as lost.",
+           ASSEMBLY, "rows->unknown().empty() || flushes.size() == 1", "!flushes.empty()",
+           NEEDLESS),
+    mutant("replay_takes_unknown_row_for_absent", "A counter begins anew, and nobody is told.",
+           ASSEMBLED, "if (!row.has_value() && rows_.unknown().Contains(key)) return UnknownRow();",
+           "", WRONG_ROWS),
+    mutant("recovery_names_no_key_in_doubt", "The report omits what was replayed without a row.",
+           ASSEMBLY, "loss.in_doubt = KeysOfRows(rest.rows);", "", WRONG_ROWS),
+    mutant("recovery_keeps_part_of_collection", "A hash lacks fields, and nobody is told.",
+           REMAINING, "stays = has_only_root ||", "stays = has_only_root || stays ||", WRONG_ROWS),
 ]

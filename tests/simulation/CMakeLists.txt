@@ -266,9 +266,11 @@ flotilla_library(simulation_backup
     backup/ledger_writers.cc
     backup/live_restore_drill.cc
     backup/recovery_drill.cc
+    backup/recovery_tool.cc
     backup/served_check.cc
     backup/sim_backup_client.cc
     backup/stored_tree.cc
+    backup/table_damage.cc
     backup/tool_faults.cc
     backup/transfers.cc
     backup/write_ledger.cc
@@ -281,10 +283,12 @@ flotilla_library(simulation_backup
     backup/ledger_writers.h
     backup/live_restore_drill.h
     backup/recovery_drill.h
+    backup/recovery_tool.h
     backup/row_collector.h
     backup/served_check.h
     backup/sim_backup_client.h
     backup/stored_tree.h
+    backup/table_damage.h
     backup/tool_faults.h
     backup/transfers.h
     backup/write_ledger.h

@@ -35,9 +35,13 @@ constexpr std::string_view kBackupMarks[] = {
     "backup.tool_disk_full",
     "backup.transfer_acknowledged",
     "backup.write_retried",
+    "recovery.assembled",
+    "recovery.assembled_with_loss",
     "recovery.by_surveys",
     "recovery.interrupted",
     "recovery.kept",
+    "recovery.key_in_doubt",
+    "recovery.key_named_as_lost",
     "recovery.lacks_nothing",
     "recovery.time_promised",
     "recovery.replica_damaged",
@@ -50,6 +54,43 @@ class BackupWorld {
       : request_(request), random_(SimWorld(request.seed).Stream("options")), ledger_(random_) {}
 
   RunResult Run() {
+    // No seed in regression_seeds.h from before these runs is among them.
+    if (request_.seed % 8 == 7) {
+      DamageAllReplicas();
+    } else {
+      BackUpAndRestore();
+    }
+    result_.seed = request_.seed;
+    result_.ops = ledger_.CountWrites(false);
+    result_.acked = ledger_.CountWrites(true);
+    return result_;
+  }
+
+ private:
+  void DamageAllReplicas() {
+    const uint32_t nodes = random_.Pick<uint32_t>({1, 3, 3, 3, 3, 4});
+    FaultyClusterOptions options =
+        DrawCluster(nodes, std::chrono::milliseconds(random_.Between(3'000, 9'000)));
+    options.world.real_leveldb = true;
+    // A sector of its MANIFEST must keep its old or its new contents (docs/formats.md).
+    options.world.nemesis.crash.zero = options.world.nemesis.crash.garbage = 0;
+    ledger_.AddColdKeys(30);
+    FaultyCluster cluster(
+        request_.seed, options, request_.trace,
+        [this](ShardId, const auto& batch, const auto&) { ledger_.Witness(batch); });
+    LedgerWriters writers(cluster, ledger_);
+    cluster.Start(DrawSurvivors(nodes, nodes));
+    writers.Start();
+    transfers_.Start(cluster);
+    while (!cluster.is_down()) cluster.RunFor(std::chrono::milliseconds(100));
+    writers.Stop();
+    transfers_.Stop();
+    if (!cluster.failed())
+      RecoverAndCheck(cluster, ledger_, transfers_, RecoveryDamage::kAllReplicas);
+    AddToResult(cluster);
+  }
+
+  void BackUpAndRestore() {
     const bool loses_majority = random_.Chance(1, 2);
     const uint32_t nodes = loses_majority ? random_.Pick<uint32_t>({3, 3, 4, 5}) : 3;
     const Duration fault_time = std::chrono::milliseconds(random_.Between(2'000, 12'000));
@@ -79,7 +120,8 @@ class BackupWorld {
     tool.InterruptPrune();
     const std::vector<DirJudge::Choice> choices = tool.CheckDir();
     if (loses_majority && !source.failed() &&
-        RecoverAndCheck(source, ledger_, transfers_, has_damage)) {
+        RecoverAndCheck(source, ledger_, transfers_,
+                        has_damage ? RecoveryDamage::kOneNode : RecoveryDamage::kNone)) {
       tool.ExpectOtherCluster();
     }
     AddToResult(source);
@@ -90,13 +132,8 @@ class BackupWorld {
     if (!choices.empty() && !result_.failed() && random_.Chance(1, 2)) {
       RestoreLive(tool, random_.Pick(choices));
     }
-    result_.seed = request_.seed;
-    result_.ops = ledger_.CountWrites(false);
-    result_.acked = ledger_.CountWrites(true);
-    return result_;
   }
 
- private:
   // The faults of a later cluster have the numbers behind those of the earlier ones.
   FaultyClusterOptions DrawCluster(uint32_t nodes, Duration fault_time) {
     FaultyClusterOptions options = FaultyClusterOptions::Draw(random_, nodes, fault_time);

@@ -38,6 +38,7 @@ void LedgerWriters::Act(Writer& writer) {
   kv::Command command{.operation = kv::OpenSession()};
   if (writer.session.has_value()) {
     if (writes.empty() || writes.back().acknowledged != Duration::max()) {
+      if (ledger_.IsFinished(writer.key)) return;
       if (quiet_from_ <= now && now < quiet_until_) return ActAfter(writer, quiet_until_ - now);
       ledger_.AddWrite(writer.key, now, random_);
     }

@@ -2,7 +2,8 @@
 
 #include <algorithm>
 #include <cstdint>
-#include <deque>
+#include <map>
+#include <memory>
 #include <optional>
 #include <set>
 #include <string>
@@ -17,7 +18,9 @@
 #include "kv/metadata/metadata.h"
 #include "node/recovery/offline_recovery.h"
 #include "node/state/recovery_marks.h"
+#include "tests/simulation/backup/recovery_tool.h"
 #include "tests/simulation/backup/served_check.h"
+#include "tests/simulation/backup/table_damage.h"
 #include "tests/simulation/backup/tool_faults.h"
 #include "tests/simulation/cluster/world/leftover_check.h"
 
@@ -30,13 +33,16 @@ class RecoveryDrill {
   explicit RecoveryDrill(FaultyCluster& cluster)
       : cluster_(cluster), random_(cluster.run().world.Stream("recovery")) {}
 
-  bool Run(WriteLedger& ledger, const Transfers& transfers, bool with_damage) {
-    if (with_damage) DamageReplicas();
+  bool Run(WriteLedger& ledger, const Transfers& transfers, RecoveryDamage damage) {
+    if (damage == RecoveryDamage::kOneNode) DamageReplicas();
+    std::set<ShardId> intact;
+    if (damage == RecoveryDamage::kAllReplicas) intact = DamageAllReplicas(cluster_, random_);
     if (cluster_.nodes().size() > 1 && random_.Chance(1, 2)) {
       RecoverEachMachine();
     } else {
       Recover(cluster_.nodes(), {});
     }
+    if (!cluster_.failed()) CheckNothingIsLostOf(intact);
     if (cluster_.failed()) return false;
     cluster_.StartSurvivors();
     CheckServedKeys(cluster_, ledger, [this](const std::string& key) { return BoundsOf(key); });
@@ -111,6 +117,33 @@ class RecoveryDrill {
     cluster_.record().Mark("recovery.replica_damaged");
   }
 
+  void CheckNothingIsLostOf(const std::set<ShardId>& intact) {
+    RunRecord& record = cluster_.record();
+    for (const node::ShardPlan& shard : plan_->shards) {
+      const ShardId id = shard.descriptor.shard;
+      if (shard.from.is_assembled) {
+        record.Mark(losses_.contains(id) ? "recovery.assembled_with_loss" : "recovery.assembled");
+      }
+      if (!intact.contains(id) || shard.fate == node::ShardPlan::Fate::kKept) continue;
+      // No replica has a more advanced log than the chosen one.
+      const auto is_ahead = [&](const node::NodeSurvey& survey) {
+        const auto& own =
+            std::ranges::find(surveys_, shard.node, &node::NodeSurvey::node)->replicas;
+        const auto other = survey.replicas.find(id);
+        return other != survey.replicas.end() &&
+               std::pair(other->second.last_term, other->second.last) >
+                   std::pair(own.at(id).last_term, own.at(id).last);
+      };
+      if (shard.from.descriptor.shard != id || losses_.contains(id) ||
+          std::ranges::any_of(surveys_, is_ahead)) {
+        for (const node::NodeSurvey& survey : surveys_) {
+          if (survey.replicas.contains(id)) record.Trace("tool: " + survey.replicas.at(id).damage);
+        }
+        record.Fail("needless loss: every row of shard " + ToString(id) + " is intact somewhere");
+      }
+    }
+  }
+
   // At first a damaged replica may be left, and a shard that was revived from its parent has the
   // rows of the other half.
   void AwaitCleanUp() {
@@ -139,7 +172,7 @@ class RecoveryDrill {
     cluster_.Repeat("a transaction outlasts the recovery",
                     [&] { return std::ranges::all_of(cluster_.nodes(), has_none_open); });
     const Transfers::Values values = transfers.Read(cluster_);
-    if (plan_->MayTearTxns() || cluster_.failed()) return;
+    if (plan_->MayTearTxns() || !losses_.empty() || cluster_.failed()) return;
     // A cluster of one shard may have lost whole transfers.
     const bool has_one_shard = plan_->shards.size() == 2;
     const std::string wrong = transfers.Judge(
@@ -150,17 +183,20 @@ class RecoveryDrill {
   // The result is valid until the next call.
   absl::StatusOr<node::OfflineRecovery> Prepare(const std::vector<NodeIndex>& nodes,
                                                 const std::vector<node::NodeSurvey>& surveys) {
-    std::vector<node::DirPlace> places;
-    engines_.clear();
-    for (const NodeIndex node : nodes) {
-      engines_.push_back(CliEngines(DiskOf(node)));
-      places.push_back(
-          {"/data", DiskOf(node), cluster_.true_clock(), engines_.back(), pool_, random_});
+    std::vector<SimDisk*> disks;
+    disks.reserve(nodes.size());
+    for (const NodeIndex node : nodes) disks.push_back(&DiskOf(node));
+    std::vector<SimDisk*> copies;
+    for (const auto& [node, copy] : copies_) {
+      if (node != nodes.front()) copies.push_back(copy.get());
     }
-    return node::OfflineRecovery::Prepare(places, surveys, [](const std::string&) {});
+    return tool_.Prepare(disks, surveys, copies);
   }
 
   void RecoverEachMachine() {
+    for (const NodeIndex node : cluster_.nodes()) {
+      if (cluster_.run().options.real_leveldb) copies_[node] = DiskOf(node).CloneAfterCrash(0, {});
+    }
     std::vector<node::NodeSurvey> surveys;
     for (const NodeIndex node : cluster_.nodes()) {
       const absl::StatusOr<node::OfflineRecovery> look = Prepare({node}, {});
@@ -202,6 +238,7 @@ class RecoveryDrill {
     if (!plan_.has_value() || recovery.plan().former_cluster == plan_->former_cluster) {
       plan_ = recovery.plan();
       surveys_ = recovery.surveys();
+      for (const auto& [shard, loss] : recovery.losses()) losses_[shard] = loss;
     }
     if (random_.Chance(2, 3)) ArmToolFault(faulty, random_);
     return recovery.Apply();
@@ -213,6 +250,8 @@ class RecoveryDrill {
     for (const node::NodeSurvey& survey : surveys_) {
       const auto replica = survey.replicas.find(shard.descriptor.shard);
       if (replica == survey.replicas.end() || replica->second.states.empty()) continue;
+      // A state that has all its rows is preferred to a newer one.
+      if (replica->second.states.back().has_loss) continue;
       newest = std::max(newest, replica->second.states.back().committed_time);
     }
     return newest;
@@ -220,9 +259,8 @@ class RecoveryDrill {
 
   CopyBounds BoundsOf(const std::string& key) {
     using Fate = node::ShardPlan::Fate;
-    const node::ShardPlan& shard = *std::ranges::find_if(plan_->shards, [&key](const auto& one) {
-      return one.descriptor.slot_range.Contains(sharding::SlotOf(key));
-    });
+    const RecoveryReport report{*plan_, losses_};
+    const node::ShardPlan& shard = report.ShardOf(key);
     RunRecord& record = cluster_.record();
     CopyBounds bounds{Duration::min(), Duration::max(), /*has_only_applied=*/false};
     if (shard.fate == Fate::kEmptied) {
@@ -241,22 +279,32 @@ class RecoveryDrill {
     if (shard.fate == Fate::kRevived && shard.from.descriptor.shard != shard.descriptor.shard) {
       record.Mark("recovery.from_parent");
     }
+    if (const node::ShardLoss* const loss = report.LossOf(key)) {
+      bounds.is_in_doubt = Names(loss->in_doubt, key);
+      bounds.may_be_missing = Names(loss->missing, key);
+      bounds.may_lack_sessions = loss->sessions || !loss->in_doubt.empty();
+      if (bounds.is_in_doubt) record.Mark("recovery.key_in_doubt");
+      if (bounds.may_be_missing) record.Mark("recovery.key_named_as_lost");
+      if (loss->bookkeeping) record.Mark("recovery.bookkeeping_lost");
+    }
     return bounds;
   }
 
   FaultyCluster& cluster_;
   Random random_;
-  DeferredBackgroundPool pool_;
-  std::deque<storage::MapEngineSource> engines_;
+  std::map<NodeIndex, std::unique_ptr<SimDisk>> copies_;  // from before the recovery
+  RecoveryTool tool_{cluster_.run().world, cluster_.true_clock(), random_,
+                     cluster_.run().options.real_leveldb};
   std::optional<node::RecoveryPlan> plan_;
+  std::map<ShardId, node::ShardLoss> losses_;
   std::vector<node::NodeSurvey> surveys_;
 };
 
 }  // namespace
 
 bool RecoverAndCheck(FaultyCluster& cluster, WriteLedger& ledger, const Transfers& transfers,
-                     bool with_damage) {
-  return RecoveryDrill(cluster).Run(ledger, transfers, with_damage);
+                     RecoveryDamage damage) {
+  return RecoveryDrill(cluster).Run(ledger, transfers, damage);
 }
 
 void CheckVersionsAfterRecovery(FaultyCluster& cluster, const std::string& key) {

@@ -2,6 +2,7 @@
 #ifndef FLOTILLA_TESTS_SIMULATION_BACKUP_RECOVERY_DRILL_H_
 #define FLOTILLA_TESTS_SIMULATION_BACKUP_RECOVERY_DRILL_H_
 
+#include <cstdint>
 #include <string>
 
 #include "tests/simulation/backup/faulty_cluster.h"
@@ -10,11 +11,16 @@
 
 namespace flotilla::simulation {
 
+enum class RecoveryDamage : uint8_t {
+  kNone,
+  kOneNode,      // the states of some replicas on one survivor are unreadable
+  kAllReplicas,  // needs real LevelDB (table_damage.h)
+};
+
 // The cluster is down. The tool is interrupted and run again until it succeeds, and the started
 // survivors must then hold what its report has promised. Returns whether the cluster has a new id.
-// `with_damage`: the state of one surviving replica is made unreadable first.
 bool RecoverAndCheck(FaultyCluster& cluster, WriteLedger& ledger, const Transfers& transfers,
-                     bool with_damage);
+                     RecoveryDamage damage);
 
 // Makes a running cluster of three nodes lose two, and with them a write of `key`. The recovered
 // cluster must not give out that write's version again, however high a restore has set it.

@@ -101,7 +101,8 @@ void CheckServedKeys(FaultyCluster& cluster, WriteLedger& ledger,
     const std::string wrong = ledger.Judge(key, *found, bounds);
     if (!wrong.empty()) return cluster.record().Fail(wrong);
     // After a gap, a counter's value does not tell which write was its last.
-    if (WriteLedger::IsCounter(key) && found->contents.exists() && !bounds.may_have_gaps) {
+    if (WriteLedger::IsCounter(key) && found->contents.exists() && !bounds.may_have_gaps &&
+        !bounds.may_lack_sessions) {
       CheckRetry(cluster, ledger, key, *found->contents.value);
     }
     const uint64_t highest = ledger.HighestVersion(key);

@@ -27,7 +27,7 @@ void DrawPlainWrite(const std::string& key, const std::string& number, Random& r
     return;
   }
   write.after.value = number;
-  write.ttl = DrawTtl(random);
+  if (!key.starts_with(WriteLedger::kColdPrefix)) write.ttl = DrawTtl(random);
   write.command.operation = kv::Put{key, number, static_cast<uint64_t>(write.ttl.count())};
 }
 
@@ -144,6 +144,18 @@ WriteLedger::WriteLedger(Random& random) {
   for (const std::string& key : keys_) writes_.try_emplace(key);
 }
 
+void WriteLedger::AddColdKeys(int count) {
+  for (int i = 0; i < count; ++i) {
+    keys_.push_back(std::string(kColdPrefix) + std::to_string(i));
+    writes_.try_emplace(keys_.back());
+  }
+}
+
+bool WriteLedger::IsFinished(const std::string& key) const {
+  return key.starts_with(kColdPrefix) &&
+         writes_.at(key).size() > static_cast<size_t>(key.back() % 3);
+}
+
 void WriteLedger::AddWrite(const std::string& key, Duration now, Random& random) {
   std::vector<Write>& writes = writes_.at(key);
   Write write =
@@ -191,6 +203,7 @@ void WriteLedger::NoteVersion(const std::string& key, uint64_t version) {
 
 std::string WriteLedger::Judge(const std::string& key, const FoundKey& found,
                                const CopyBounds& bounds) const {
+  if (bounds.is_in_doubt || (bounds.may_be_missing && !found.contents.exists())) return "";
   const std::vector<Write>& writes = writes_.at(key);
   size_t least = 0;
   size_t most = 0;

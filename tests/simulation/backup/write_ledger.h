@@ -11,6 +11,7 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -48,6 +49,10 @@ struct CopyBounds {
   bool has_only_applied = true;
   // A deposed leader's log may end in a write that was sent after others which it lacks.
   bool may_have_gaps = false;
+  // Damage has cost rows of the shard, and perhaps this key, or the results of its writes.
+  bool may_lack_sessions = false;
+  bool may_be_missing = false;
+  bool is_in_doubt = false;
 };
 
 class WriteLedger {
@@ -67,6 +72,12 @@ class WriteLedger {
   // Makes counters, plain keys and hashes, whose names begin with c, p and h, and one key
   // of each other type: l, s, z and x.
   explicit WriteLedger(Random& random);
+
+  // Adds plain keys without a TTL that get only a few writes, so that their rows sink into old
+  // tables.
+  static constexpr std::string_view kColdPrefix = "p-cold";
+  void AddColdKeys(int count);
+  bool IsFinished(const std::string& key) const;
 
   const std::vector<std::string>& keys() const { return keys_; }
   static bool IsCounter(const std::string& key) { return key.starts_with('c'); }
