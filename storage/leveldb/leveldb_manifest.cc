@@ -8,6 +8,7 @@
 #include "base/status_macros.h"
 #include "storage/format_kinds.h"
 #include "storage/leveldb/leveldb_layouts.h"
+#include "storage/leveldb/leveldb_table_check.h"
 
 namespace flotilla::storage {
 namespace {
@@ -21,6 +22,8 @@ struct Fragment {
   uint8_t type = 0;
   std::string_view data;
 };
+
+uint32_t MaskedCrc(std::string_view data) { return MaskCrc(Crc32c(data)); }
 
 // Walks the fragments of a log file; a bad fragment makes the rest of its block unreadable.
 class FragmentReader {
@@ -162,11 +165,6 @@ absl::Status ApplyEdit(std::string_view record, std::map<uint64_t, ManifestTable
 }
 
 }  // namespace
-
-uint32_t MaskedCrc(std::string_view data) {
-  const uint32_t crc = Crc32c(data);
-  return ((crc >> 15) | (crc << 17)) + 0xa282ead8u;
-}
 
 std::optional<std::string> ManifestContents::EndOfPart(std::string_view from,
                                                        uint64_t bytes) const {

@@ -12,7 +12,6 @@
 #include "leveldb/iterator.h"
 #include "leveldb/options.h"
 #include "leveldb/table.h"
-#include "storage/leveldb/leveldb_manifest.h"
 #include "storage/leveldb/leveldb_status.h"
 
 namespace flotilla::storage {
@@ -49,7 +48,7 @@ class VerifyingFile final : public leveldb::RandomAccessFile {
     const bool is_footer = offset + size == size_;
     if (read.ok() && !is_footer &&
         LoadFixed32(scratch + size - kChecksumBytes) !=
-            MaskedCrc({scratch, size - kChecksumBytes})) {
+            MaskCrc(Crc32c({scratch, size - kChecksumBytes}))) {
       read = leveldb::Status::Corruption("the index has a wrong checksum");
     }
     is_sound_ &= read.ok();
