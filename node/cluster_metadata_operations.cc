@@ -29,7 +29,7 @@ void ClusterMetadata::SetNodeDuty(NodeId node, sharding::NodeDuty duty,
           return absl::NotFoundError("the cluster has no node " + ToString(node));
         }
         kv::MetadataChange change;
-        if (known->second.duty == duty) return change;
+        // Even the same duty is written, because this leader may be deposed.
         change.nodes = {known->second};
         change.nodes[0].duty = duty;
         return change;
