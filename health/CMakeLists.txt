@@ -5,11 +5,13 @@ flotilla_library(health
     cluster_health.cc
     cluster_members.cc
     cluster_status.cc
+    faulty_links.cc
     node_problems.cc
     shard_status.cc
     status.cc
     status_codec.cc
   HEADERS
+    faulty_links.h
     node_problems.h
     status_codec.h
   PRIVATE_DEPS

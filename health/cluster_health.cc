@@ -6,6 +6,7 @@
 
 #include "base/decimal.h"
 #include "flotilla/cluster_status.h"
+#include "health/faulty_links.h"
 #include "health/node_problems.h"
 #include "sharding/replica_count.h"
 
@@ -41,6 +42,7 @@ std::string ShardsInWords(std::vector<uint64_t> shards) {
 
 // Causes come before their effects: dead nodes, then other problems of nodes, then the rest.
 int RankOf(const HealthProblem& problem) {
+  if (problem.kind == "link_stalled") return -1;  // it makes a node look dead
   if (problem.kind == "node_down" || problem.kind == "node_unreachable") return 0;
   return problem.node_id != 0 && problem.shards.empty() ? 1 : 2;
 }
@@ -75,6 +77,7 @@ class HealthCheck {
     }
     for (const ShardStatus& shard : shards) ExamineShard(shard);
     for (const auto& [node_id, node] : nodes_) ExamineNode(node);
+    ExamineLinks();
     ExamineRefusals(shards);
     ExamineTransactions();
     ExamineReplicaCount();
@@ -169,6 +172,7 @@ class HealthCheck {
     if (node != nodes_.end() && !IsLive(node->second)) return false;
     const NodeStatus* const answer = AnswerOf(replica.node_id);
     if (answer != nullptr && answer->disk_hung) return false;
+    if (links_.Separates(replica.node_id, shard.leader_node_id)) return false;
     if (replica.state == "failed") return false;
     return replica.state != "silent" || FollowsLeader(replica.node_id, shard);
   }
@@ -182,17 +186,19 @@ class HealthCheck {
     uint64_t voters = 0;
     uint64_t live = 0;
     // A voter on a full disk refuses snapshots, so it may be unable to stand in for another.
-    uint64_t reliable = 0;
+    std::set<uint64_t> with_room;
     for (const ShardReplica& replica : shard.replicas) {
       if (!IsVoter(replica)) continue;
       ++voters;
       if (IsLiveVoter(replica, shard)) {
         ++live;
-        if (!HasFullDisk(replica.node_id)) ++reliable;
+        if (!HasFullDisk(replica.node_id)) with_room.insert(replica.node_id);
       }
       ExamineVoter(replica, shard);
     }
     const uint64_t majority = voters / 2 + 1;
+    // The node that fails next may be the relay between two others.
+    const uint64_t reliable = links_.CountLinked(with_room);
     Tolerate(reliable >= majority ? reliable - majority : 0);
     // A cluster keeps serving while its metadata shard is down.
     const bool serves = live >= majority && shard.leader_node_id != 0;
@@ -280,6 +286,19 @@ class HealthCheck {
       Warn("too_few_nodes", 0,
            "--replicas is " + std::to_string(wanted) + ", but the cluster has only " +
                CountOf(hosts, unit) + "; " + add_nodes + " to replicate the data fully");
+    }
+  }
+
+  void ExamineLinks() {
+    for (const auto& [node_id, peers] : links_.Stalled()) {
+      Add("link_stalled", node_id,
+          NameOf(node_id) + " exchanges small messages with " + ListInWords("node", peers) +
+              ", but large ones do not get through; check the MTU of the network between them");
+    }
+    for (const auto& [node_id, peers] : links_.Broken()) {
+      Warn("link_broken", node_id,
+           NameOf(node_id) + " reaches " + ListInWords("node", peers) +
+               " only through another node; check the network between them");
     }
   }
 
@@ -470,6 +489,7 @@ class HealthCheck {
 
   const ClusterStatus& cluster_;
   const DirectoryStatus metadata_;
+  const health::FaultyLinks links_{cluster_.nodes};
   std::map<uint64_t, ClusterNode> nodes_;
   std::map<uint64_t, const NodeStatus*> answers_;
   std::map<Finding, std::vector<uint64_t>> of_shards_;

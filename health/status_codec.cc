@@ -181,6 +181,8 @@ NodeStatus DecodeNodeStatus(const v1::GetClusterStatusResponse& response) {
     const bool other = node.node_id() != response.node_id();
     if (other && node.connected()) status.connected.push_back(node.node_id());
   }
+  status.stalled.assign(response.stalled_node_ids().begin(), response.stalled_node_ids().end());
+  status.relayed.assign(response.relayed_node_ids().begin(), response.relayed_node_ids().end());
   for (const v1::ReplicaStatus& replica : response.replicas()) {
     status.replicas.push_back(Decode(replica));
   }

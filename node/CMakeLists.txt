@@ -34,6 +34,7 @@ flotilla_library(node
     peer/peer_clocks.cc
     peer/relaying_transport.cc
     peer/request_codec.cc
+    peer/stalled_links.cc
     placement/balancer.cc
     placement/cluster_watch.cc
     placement/map_corrector.cc
@@ -158,6 +159,7 @@ flotilla_library(node
     peer/request_codec.h
     peer/scrub_messages.h
     peer/shard_order.h
+    peer/stalled_links.h
     placement/balancer.h
     placement/cluster_watch.h
     placement/map_corrector.h

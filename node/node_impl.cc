@@ -249,6 +249,7 @@ void NodeImpl::Tick() {
   }
   ReportProgress();
   transport_.Tick();
+  AdoptAvoidedPeers();
   broadcaster_.Tick(options_.tick);
   for (const auto& [peer, address] : peers_->addresses()) transport_.Seek(peer);
   for (const auto& [peer, record] : reporter_->nodes()) transport_.Seek(peer);
@@ -409,6 +410,8 @@ NodeStatus NodeImpl::Status() const {
   status.detail = detail_.empty() ? join_->Describe() : detail_;
   for (const auto& [node, address] : peers_->addresses()) status.peers.push_back(address);
   status.connected.assign(transport_.connected().begin(), transport_.connected().end());
+  status.stalled = transport_.Stalled();
+  status.relayed = transport_.Relayed();
   status.metadata = metadata_->Status();
   const auto list = [&status](ReplicaStatus replica) {
     if (replica.shard == kv::kMetadataShard) {
@@ -445,7 +448,9 @@ bool NodeImpl::Ready() const {
   size_t leaderless = 0;
   for (const auto& [shard, replica] : replicas_->running()) {
     if (replica->HasFailed()) return false;
-    if (replica->HasLeader()) {
+    const std::set<NodeId>& avoided = state_.avoided_peers;
+    if (replica->HasLeader() &&
+        (avoided.empty() || !avoided.contains(replica->CurrentRoute().leader))) {
       ++led;
     } else if (replica->HasState()) {
       ++leaderless;

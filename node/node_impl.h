@@ -90,6 +90,7 @@ class NodeImpl final : public Node, public ClusterJoin::Listener {
   void OnPeerMessage(NodeId from, PeerChannel channel, std::string_view bytes) override;
   void OnPeerConnected(NodeId node) override { transport_.OnConnected(node); }
   void OnPeerLost(NodeId node) override { transport_.OnLost(node); }
+  void OnPeerStalled(NodeId node) override { transport_.OnStalled(node); }
 
   // ClusterJoin::Listener.
   void OnJoined() override;
@@ -171,6 +172,10 @@ class NodeImpl final : public Node, public ClusterJoin::Listener {
   void SeekStoredPeers();
   // Sends with the next turn, or at once if the node has stopped.
   void Transmit(NodeId to, const PeerItem& item);
+  // Logs which peers the transport has begun or ceased to avoid, and tells the replicas.
+  void AdoptAvoidedPeers();
+  // Whether the message would let an avoided peer lead a shard that can do without it.
+  bool ShouldIgnore(NodeId from, const raft::Message& message);
   // Hands one item of a peer's message to the part that it is for (node_peers.cc).
   void Deliver(NodeId from, PeerItem item);
   // The same for what peers exchange about their clocks, disks and logs.
@@ -226,6 +231,8 @@ class NodeImpl final : public Node, public ClusterJoin::Listener {
   std::vector<NodeId> shard_peers_;
   // Votes and requests for them wait here while ClusterJoin::awaits_witnesses.
   std::vector<std::pair<NodeId, raft::Message>> held_votes_;
+  // Since when each shard has ignored an avoided peer without hearing from any other member.
+  std::map<ShardId, MonoTime> ignoring_since_;
   // The last report of progress to the peers in `shard_peers_`, and to all the others.
   struct SentProgress {
     ProgressReport report;

@@ -1,6 +1,7 @@
 // What a node hears from its peers: handshakes, connections and messages.
 #include <algorithm>
 #include <optional>
+#include <set>
 #include <utility>
 
 #include "base/check.h"
@@ -9,6 +10,7 @@
 #include "kv/cluster_version.h"
 #include "node/node_impl.h"
 #include "node/peer/address_codec.h"
+#include "raft/quorum.h"
 
 namespace flotilla::node {
 
@@ -18,6 +20,16 @@ namespace {
 // with heartbeats. The others need the reports only to refuse outdated copies.
 FLOTILLA_LIMIT(Duration, kBetweenProgressReports, 200ms, 50ms);
 FLOTILLA_LIMIT(Duration, kBetweenProgressReportsToOthers, 2s, 500ms);
+// The other replicas may have failed, and a leader that passes only small messages is better than
+// none. So a replica that hears from none of them listens again, and later tries once more.
+FLOTILLA_LIMIT(Duration, kIgnoresAloneFor, 5s, 4s);
+FLOTILLA_LIMIT(Duration, kIgnoresAgainAfter, 20s, 10s);
+
+bool ClaimsLeadership(const raft::Message& message) {
+  return std::holds_alternative<raft::VoteRequest>(message.body) ||
+         std::holds_alternative<raft::Heartbeat>(message.body) ||
+         std::holds_alternative<raft::AppendRequest>(message.body);
+}
 
 bool IsAboutVotes(const raft::Message& message) {
   return std::holds_alternative<raft::VoteRequest>(message.body) ||
@@ -113,7 +125,7 @@ void NodeImpl::OnPeerAddress(const NodeAddress& peer) {
 
 void NodeImpl::OnPeerRemoved(NodeId peer) {
   peers_->OnRemoved(peer);
-  env_.transport.RemovePeer(peer);
+  transport_.RemovePeer(peer);
 }
 
 bool NodeImpl::SharesShardWith(NodeId peer) const {
@@ -178,8 +190,11 @@ void NodeImpl::OnPeerMessage(NodeId from, PeerChannel channel, std::string_view 
   if (read.ok()) {
     const NodeId author = transport_.OnMessage(from, channel, bytes);
     if (author.is_none()) return;
-    read = ReadEnvelope(bytes, env_.clock.Now(),
-                        [&](PeerItem item) { Deliver(author, std::move(item)); });
+    read = ReadEnvelope(bytes, env_.clock.Now(), [&](PeerItem item) {
+      const auto* check = std::get_if<LinkCheck>(&item);
+      if (check == nullptr) return Deliver(author, std::move(item));
+      if (author == from) transport_.OnLinkCheck(from, *check);
+    });
   }
   if (!read.ok()) {
     env_.logger.Error("peer_message_refused",
@@ -192,12 +207,46 @@ void NodeImpl::Transmit(NodeId to, const PeerItem& item) {
   if (log_ended_ && !fatal_) outbox_.Flush();
 }
 
+void NodeImpl::AdoptAvoidedPeers() {
+  if (state_.avoided_peers == transport_.avoided()) return;
+  const std::set<NodeId> before = std::exchange(state_.avoided_peers, transport_.avoided());
+  for (const NodeId peer : state_.avoided_peers) {
+    if (!before.contains(peer)) env_.logger.Error("peer_avoided", {{"peer", peer}});
+  }
+  ignoring_since_.clear();
+}
+
+// The followers decide, because only they know whether they reach each other. To Raft these
+// messages are merely lost. The peer's answers still count, so it remains a voter.
+bool NodeImpl::ShouldIgnore(NodeId from, const raft::Message& message) {
+  if (!transport_.avoided().contains(from)) {
+    ignoring_since_.erase(message.group);
+    return false;
+  }
+  const Replica* const replica = replicas_->Find(message.group);
+  if (replica == nullptr || !ClaimsLeadership(message)) return false;
+  const raft::Configuration& group = replica->configuration();
+  std::set<ReplicaId> sound;
+  for (const raft::Member& member : group.AllMembers()) {
+    if (member.node == options_.node || transport_.IsSound(member.node))
+      sound.insert(member.replica);
+  }
+  const auto is_sound = [&sound](ReplicaId member) { return sound.contains(member); };
+  // A replica that awaits its first snapshot knows no voters, but the others may need its vote.
+  if (!group.voters.empty() && !raft::IsQuorum(group, is_sound)) return false;
+  const MonoTime now = env_.clock.Now();
+  MonoTime& since = ignoring_since_.try_emplace(message.group, now).first->second;
+  if (now - since > kIgnoresAgainAfter) since = now;
+  return now - since < kIgnoresAloneFor;
+}
+
 void NodeImpl::Deliver(NodeId from, PeerItem item) {
   // A node speaks for its own replica only.
   const auto addressee_of = [&](const auto& sent) {
     return sent.from.node == from ? replicas_->Find(sent.group) : nullptr;
   };
   if (auto* message = std::get_if<raft::Message>(&item)) {
+    if (ShouldIgnore(from, *message)) return;
     if (join_->awaits_witnesses() && IsAboutVotes(*message)) {
       held_votes_.emplace_back(from, std::move(*message));
     } else {
@@ -241,7 +290,8 @@ void NodeImpl::Deliver(NodeId from, PeerItem item) {
   } else if (auto* limit = std::get_if<WriteLimit>(&item)) {
     if (Replica* replica = addressee_of(*limit)) replica->requests().writes().OnWriteLimit(*limit);
   } else if (auto* report = std::get_if<MetadataReport>(&item)) {
-    metadata_->OnReport(from, std::move(*report));
+    // The balancer takes a node without reports for down, and gives it nothing.
+    if (!transport_.avoided().contains(from)) metadata_->OnReport(from, std::move(*report));
   } else if (auto* update = std::get_if<MetadataUpdate>(&item)) {
     // A new node may know of the metadata leader only by this hint.
     transport_.Seek(update->leader);

@@ -193,6 +193,8 @@ json StatusJson(const NodeStatus& node) {
   object["disk_hung"] = node.disk_hung;
   object["disk_slow"] = node.disk_slow;
   object["went_back_in_time"] = node.went_back_in_time;
+  if (!node.stalled.empty()) object["stalled_node_ids"] = node.stalled;
+  if (!node.relayed.empty()) object["relayed_node_ids"] = node.relayed;
   for (const KeptReplica& kept : node.kept_replicas) {
     object["kept_replicas"].push_back(
         {{"shard_id", kept.shard_id}, {"path", kept.path}, {"contradicted", kept.contradicted}});

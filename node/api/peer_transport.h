@@ -127,6 +127,9 @@ class PeerEvents {
   // The urgent connection to a node came up, or broke. A break hints that the node may have died.
   virtual void OnPeerConnected(NodeId node) = 0;
   virtual void OnPeerLost(NodeId node) = 0;
+  // A connection of any channel was given up, with all that it held, because nothing on it had
+  // arrived for many seconds although the node answered on others.
+  virtual void OnPeerStalled(NodeId node) = 0;
 };
 
 }  // namespace flotilla::node

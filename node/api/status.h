@@ -116,6 +116,9 @@ struct NodeStatus {
   bool went_back_in_time = false;
   std::vector<NodeAddress> peers;
   std::vector<NodeId> connected;
+  // The connected peers whose link drops large messages, and the peers behind a lasting relay.
+  std::vector<NodeId> stalled;
+  std::vector<NodeId> relayed;
   std::vector<ReplicaStatus> replicas;  // of shards
   MetadataStatus metadata;
   storage::LogStatus log;

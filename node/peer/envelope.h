@@ -26,6 +26,7 @@
 #include "node/peer/peer_clocks.h"
 #include "node/peer/scrub_messages.h"
 #include "node/peer/shard_order.h"
+#include "node/peer/stalled_links.h"
 #include "raft/messages.h"
 #include "raft/types.h"
 
@@ -209,7 +210,8 @@ using PeerItem =
                  SnapshotOffer, SnapshotData, SnapshotAnswer, RepairRequest, MembershipQuestion,
                  MembershipAnswer, SplitPreparationRequest, SplitPreparationAnswer, MetadataReport,
                  MetadataUpdate, ShardOrder, DigestReport, ScrubVerdict, ClockQuestion, ClockAnswer,
-                 DiskReport, WriteLimit, Broadcast, BroadcastAnswer, ProgressReport, HistoryReport>;
+                 DiskReport, WriteLimit, Broadcast, BroadcastAnswer, ProgressReport, HistoryReport,
+                 LinkCheck>;
 
 // Collects items, and packs heartbeats and their replies, of which there is one per group,
 // together.

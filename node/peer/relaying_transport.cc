@@ -1,5 +1,6 @@
 #include "node/peer/relaying_transport.h"
 
+#include <algorithm>
 #include <iterator>
 #include <optional>
 #include <vector>
@@ -16,12 +17,19 @@ FLOTILLA_LIMIT(Duration, kBetweenProbes, 250ms, 100ms);
 FLOTILLA_LIMIT(size_t, kQuickProbes, 12, 6);
 FLOTILLA_LIMIT(Duration, kBetweenLateProbes, 1s, 250ms);
 FLOTILLA_LIMIT(Duration, kRouteSilenceMax, 1200ms, 800ms);
+// A restarted peer is often found through a relay just before it is dialled again.
+FLOTILLA_LIMIT(Duration, kRouteLastsAfter, 2s, 1s);
 
 }  // namespace
 
+void RelayingTransport::RemovePeer(NodeId node) {
+  links_.Forget(node);
+  direct_.RemovePeer(node);
+}
+
 bool RelayingTransport::Send(NodeId to, PeerChannel channel, std::string bytes) {
   const auto route = routes_.find(to);
-  if (route == routes_.end() || connected_.contains(to)) {
+  if (route == routes_.end() || IsDirect(to)) {
     return direct_.Send(to, channel, std::move(bytes));
   }
   AddRelayHeader({.from = self_, .to = to}, bytes);
@@ -43,12 +51,18 @@ void RelayingTransport::EndRoutes(Predicate has_ended) {
 void RelayingTransport::OnConnected(NodeId peer) {
   connected_.insert(peer);
   searches_.erase(peer);
-  listener_.OnReachable(peer, NodeId());
+  links_.OnConnected(peer);
+  if (!avoided_.contains(peer)) listener_.OnReachable(peer, NodeId());
+}
+
+void RelayingTransport::OnStalled(NodeId peer) {
+  if (cluster_version_ >= kv::kVersionWithLinkChecks) links_.OnStalled(peer);
 }
 
 // The peer may have died, and an election must not wait for its route to fall silent.
 void RelayingTransport::OnLost(NodeId peer) {
   connected_.erase(peer);
+  links_.OnLost(peer);
   routes_.erase(peer);
   listener_.OnUnreachable(peer);
   EndRoutes([peer](const RelayRoute& route) { return route.relay == peer; });
@@ -56,12 +70,46 @@ void RelayingTransport::OnLost(NodeId peer) {
 
 void RelayingTransport::Tick() {
   const MonoTime oldest = clock_.Now() - kRouteSilenceMax;
-  EndRoutes([oldest](const RelayRoute& route) { return route.confirmed_at < oldest; });
+  EndRoutes([this, oldest](const RelayRoute& route) {
+    return route.confirmed_at < oldest || links_.IsStalled(route.relay);
+  });
+  links_.Tick(connected_);
+  UpdateAvoided();
+}
+
+void RelayingTransport::UpdateAvoided() {
+  std::vector<NodeId> peers = links_.WorthAvoiding();
+  std::erase_if(peers, [this](NodeId peer) { return routes_.contains(peer); });
+  const std::set<NodeId> before = std::exchange(avoided_, {peers.begin(), peers.end()});
+  for (const NodeId peer : peers) {
+    if (!before.contains(peer)) listener_.OnUnreachable(peer);
+  }
+  for (const NodeId peer : before) {
+    // A new route has been reported already.
+    if (!avoided_.contains(peer) && connected_.contains(peer) && !IsRelayed(peer))
+      listener_.OnReachable(peer, NodeId());
+  }
+}
+
+std::vector<NodeId> RelayingTransport::Stalled() const {
+  std::vector<NodeId> peers;
+  std::ranges::copy_if(connected_, std::back_inserter(peers),
+                       [this](NodeId peer) { return links_.IsStalled(peer); });
+  return peers;
+}
+
+std::vector<NodeId> RelayingTransport::Relayed() const {
+  std::vector<NodeId> peers;
+  for (const auto& [peer, route] : routes_) {
+    const bool lasts = links_.IsStalled(peer) || clock_.Now() - route.since > kRouteLastsAfter;
+    if (lasts && !IsDirect(peer)) peers.push_back(peer);
+  }
+  return peers;
 }
 
 void RelayingTransport::Seek(NodeId peer) {
   if (cluster_version_ < kv::kVersionWithRelays || peer.is_none() || peer == self_) return;
-  if (connected_.empty() || connected_.contains(peer)) return;
+  if (connected_.empty() || IsDirect(peer)) return;
   Search& search = searches_[peer];
   const MonoTime now = clock_.Now();
   if (now < search.next_at) return;
@@ -71,9 +119,13 @@ void RelayingTransport::Seek(NodeId peer) {
     probe.hello = handshakes_.LocalHello();
     return SendHeader(route->second.relay, probe);
   }
+  std::vector<NodeId> relays(connected_.begin(), connected_.end());
+  std::erase_if(relays, [this](NodeId relay) { return !IsDirect(relay); });
+  if (relays.empty()) return;
   // Different pairs of nodes begin at different relays, which spreads the load.
-  const size_t turn = (self_.value() + peer.value() + search.probes++) % connected_.size();
-  SendHeader(*std::next(connected_.begin(), static_cast<std::ptrdiff_t>(turn)), probe);
+  const size_t turn = (self_.value() + peer.value() + search.probes++) % relays.size();
+  SendHeader(relays[turn], probe,
+             links_.IsStalled(peer) ? PeerChannel::kBulk : PeerChannel::kUrgent);
 }
 
 NodeId RelayingTransport::OnMessage(NodeId from, PeerChannel channel, std::string_view envelope) {
@@ -81,13 +133,14 @@ NodeId RelayingTransport::OnMessage(NodeId from, PeerChannel channel, std::strin
   if (!header.has_value()) return from;
   if (header->to != self_) {
     // Only the first hop passes an envelope on, so none can go round in circles.
-    if (header->from == from && connected_.contains(header->to)) {
+    if (header->from == from && IsDirect(header->to)) {
       direct_.Send(header->to, channel, std::string(envelope));
     }
     return {};
   }
   if (header->is_probe) {
-    SendHeader(from, {.from = self_, .to = header->from, .hello = handshakes_.LocalHello()});
+    SendHeader(from, {.from = self_, .to = header->from, .hello = handshakes_.LocalHello()},
+               channel);
   }
   if (!header->hello.empty()) OnHello(from, *header);
   return routes_.contains(header->from) ? header->from : NodeId();
@@ -98,20 +151,29 @@ NodeId RelayingTransport::OnMessage(NodeId from, PeerChannel channel, std::strin
 void RelayingTransport::OnHello(NodeId relay, const RelayHeader& header) {
   const NodeId peer = header.from;
   const absl::StatusOr<NodeId> accepted = handshakes_.OnHandshake(header.hello);
-  if (!accepted.ok() || *accepted != peer || !connected_.contains(relay)) return;
-  const auto [route, is_new] = routes_.try_emplace(peer, RelayRoute{.relay = relay});
+  if (!accepted.ok() || *accepted != peer || !IsDirect(relay)) return;
+  const auto [route, is_new] =
+      routes_.try_emplace(peer, RelayRoute{.relay = relay, .since = clock_.Now()});
   if (route->second.relay == relay) route->second.confirmed_at = clock_.Now();
-  if (!is_new || connected_.contains(peer)) return;
+  if (!is_new || IsDirect(peer)) return;
   // The peer reads nothing from this node before it has this node's hello.
   searches_.erase(peer);
   Seek(peer);
   listener_.OnReachable(peer, relay);
 }
 
-void RelayingTransport::SendHeader(NodeId relay, const RelayHeader& header) {
-  std::string envelope = EnvelopeWriter().Take(cluster_version_);
+void RelayingTransport::SendHeader(NodeId relay, const RelayHeader& header, PeerChannel channel) {
+  std::string envelope = channel == PeerChannel::kBulk
+                             ? EnvelopeWith(LinkCheck::Padded(LinkCheck::Kind::kProbe))
+                             : EnvelopeWriter().Take(cluster_version_);
   AddRelayHeader(header, envelope);
-  direct_.Send(relay, PeerChannel::kUrgent, std::move(envelope));
+  direct_.Send(relay, channel, std::move(envelope));
+}
+
+std::string RelayingTransport::EnvelopeWith(const LinkCheck& check) const {
+  EnvelopeWriter envelope;
+  envelope.Add(check, clock_.Now());
+  return envelope.Take(cluster_version_);
 }
 
 }  // namespace flotilla::node

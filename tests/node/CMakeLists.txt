@@ -23,6 +23,7 @@ flotilla_test(node
     peer/outbox_test.cc
     peer/peer_clocks_test.cc
     peer/relay_test.cc
+    peer/stalled_links_test.cc
     placement/balancer_rig.cc
     placement/balancer_rig.h
     placement/balancer_test.cc

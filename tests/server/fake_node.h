@@ -119,6 +119,7 @@ class FakeNode : public node::Node {
   void OnPeerMessage(NodeId, node::PeerChannel, std::string_view) override {}
   void OnPeerConnected(NodeId) override {}
   void OnPeerLost(NodeId) override {}
+  void OnPeerStalled(NodeId) override {}
 
  private:
   uint64_t version_ = 0;

@@ -178,6 +178,8 @@ struct NodeStatus {
   // Its data directory is older than its peers remember it, and some replicas do not vote yet.
   bool went_back_in_time = false;
   std::vector<KeptReplica> kept_replicas{};
+  std::vector<uint64_t> stalled{};  // the nodes to which its link drops large messages
+  std::vector<uint64_t> relayed{};  // the nodes that it reaches only through a third one
 };
 
 // A replica as its shard's leader and its own node describe it.

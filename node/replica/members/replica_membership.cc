@@ -83,6 +83,8 @@ void ReplicaMembership::TransferLeadership(NodeId target,
     done(Annotate(shared_.phase.failure(), "the replica failed"));
   } else if (context_.node.disk_health.IsStalledOn(target)) {
     done(absl::UnavailableError("the disk of node " + ToString(target) + " does not respond"));
+  } else if (context_.node.avoided_peers.contains(target)) {
+    done(absl::UnavailableError("the link to node " + ToString(target) + " drops large messages"));
   } else {
     done(shared_.IsLeader() ? shared_.core.TransferLeadership(target) : shared_.NotTheLeader());
   }
@@ -98,6 +100,7 @@ void ReplicaMembership::GiveUpLeadership() {
   const raft::PeerProgress* best = nullptr;
   for (const raft::PeerProgress& peer : status.peers) {
     if (context_.node.disk_health.IsStalledOn(peer.member.node)) continue;
+    if (context_.node.avoided_peers.contains(peer.member.node)) continue;
     const bool candidate = peer.is_voter && peer.recently_active && peer.member != shared_.self;
     if (candidate && (best == nullptr || rank(peer) > rank(*best))) best = &peer;
   }

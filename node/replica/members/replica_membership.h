@@ -39,7 +39,8 @@ class ReplicaMembership {
   // Whether the leader can count on a member. In a quiet shard, one whose disk is stalled still
   // looks caught up.
   bool KeepsUp(const raft::RaftStatus& status, const raft::Member& member) const {
-    return HasCaughtUp(status, member) && !context_.node.disk_health.IsStalledOn(member.node);
+    return HasCaughtUp(status, member) && !context_.node.disk_health.IsStalledOn(member.node) &&
+           !context_.node.avoided_peers.contains(member.node);
   }
   // Whether the group has removed this replica for good.
   bool IsRemoved() const;

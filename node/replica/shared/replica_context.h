@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <functional>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 
@@ -66,6 +67,8 @@ struct HostState {
   uint64_t rewrite_bytes_max = 0;
   DiskHealth disk_health{};
   PeerClocks peer_clocks{};
+  // They answer heartbeats, but large messages do not get through (RelayingTransport::avoided).
+  std::set<NodeId> avoided_peers{};
   // The cluster's settings as they apply on this node (ClusterMetadata::Settings).
   sharding::ClusterSettings settings{};
 };

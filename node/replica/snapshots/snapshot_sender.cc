@@ -43,7 +43,9 @@ SnapshotSender::~SnapshotSender() {
 
 void SnapshotSender::Start(const raft::SnapshotRequest& request) {
   const auto backoff = backoffs_.find(request.to.replica);
-  if (backoff != backoffs_.end() && context_.env.clock.Now() < backoff->second.until) {
+  // An avoided peer answers heartbeats, so the core would ask for one checkpoint after the other.
+  if (context_.node.avoided_peers.contains(request.to.node) ||
+      (backoff != backoffs_.end() && context_.env.clock.Now() < backoff->second.until)) {
     // The core asks again after the next heartbeat.
     return finished_(request.to, request.term, /*ok=*/false, LogIndex());
   }

@@ -228,6 +228,8 @@ void EncodeStatus(const node::NodeStatus& status, v1::GetClusterStatusResponse* 
   out->set_detail(status.detail);
   out->set_went_back_in_time(status.went_back_in_time);
   EncodeNodes(status, out);
+  for (const NodeId peer : status.stalled) out->add_stalled_node_ids(peer.value());
+  for (const NodeId peer : status.relayed) out->add_relayed_node_ids(peer.value());
   for (const node::ReplicaStatus& replica : status.replicas) {
     EncodeReplica(replica, out->add_replicas());
   }

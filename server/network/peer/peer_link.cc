@@ -115,7 +115,10 @@ void PeerLink::Watch() {
       unanswered_turns_ >= kLeastUnansweredTurns) {
     return GiveUp("it sends, but answers on no connection from this node");
   }
-  if (unanswered_turns_ >= kUnansweredTurnsMax) return GiveUp("the connection is dead");
+  if (unanswered_turns_ >= kUnansweredTurnsMax) {
+    if (environment_.events != nullptr) environment_.events->OnPeerStalled(peer_);
+    return GiveUp("the connection is dead");
+  }
   const int asks_after = channel_ == node::PeerChannel::kUrgent ? 1 : kSilentTurnsBeforeAllAsk;
   if (silent_turns_ >= asks_after || turns_without_answer_ >= kTurnsWithoutAnswerMax / 2 ||
       ++turns_since_question_ >= kTurnsBetweenQuestions) {

@@ -111,6 +111,21 @@ TEST_F(ClusterHealthTest, AWellClusterOfThreeMayLoseOne) {
   EXPECT_EQ(health.failures_tolerated, 1);
 }
 
+TEST_F(ClusterHealthTest, TheNodeWhoseLinksDropLargeMessagesIsNamedFirst) {
+  cluster_.nodes[0].stalled = cluster_.nodes[1].stalled = {3};
+  EXPECT_THAT(Problems(), ElementsAre(HasSubstr("node 3 exchanges small messages with nodes 1, 2"),
+                                      "shards 1, 2 and the metadata shard: 2 of 3 voters up"));
+  EXPECT_EQ(cluster_.health().failures_tolerated, 0);
+}
+
+TEST_F(ClusterHealthTest, ARelayMayNotFail) {
+  cluster_.nodes[1].relayed = {3};
+  const ClusterHealth health = cluster_.health();
+  EXPECT_EQ(health.state, "healthy");
+  EXPECT_EQ(health.warnings.at(0).kind, "link_broken");
+  EXPECT_EQ(health.failures_tolerated, 0);
+}
+
 TEST_F(ClusterHealthTest, ADeadNodeDegradesItsShards) {
   Silence(3);
   Known(3).silent_seconds = 12.7;

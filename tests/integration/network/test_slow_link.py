@@ -155,3 +155,18 @@ def test_a_firewall_that_blocks_one_direction_is_relayed_around(cluster: GrpcClu
     wait_until(is_relayed, "a third node relays", 8)
     wait_until(lambda: logged("peer_connection_broke", "channel") == {"urgent", "append", "bulk"},
                "each broken connection is logged")
+
+
+def test_a_leader_whose_large_packets_are_dropped_is_replaced(cluster: GrpcCluster) -> None:
+    first, *others = cluster.leader_first()
+    connects(cluster)
+    run(*first.wrapper, "nft", "add table ip wall;",
+        "add chain ip wall output { type filter hook postrouting priority 0; };",
+        "add rule ip wall output meta length > 1400 drop")
+
+    put = api.kv.PutRequest(key=b"k", value=b"v" * 2000)
+    retry(lambda: others[0].kv.Put(put, timeout=2), seconds=30)
+
+    assert not any(replica.leader_node_id == first.number
+                   for replica in others[0].status().replicas)
+    assert list(others[0].status().stalled_node_ids) == [first.number]

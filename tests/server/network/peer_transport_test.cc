@@ -44,6 +44,7 @@ class Recorder : public node::PeerEvents {
   }
   void OnPeerConnected(NodeId node) override { Note("connected " + ToString(node)); }
   void OnPeerLost(NodeId node) override { Note("lost " + ToString(node)); }
+  void OnPeerStalled(NodeId node) override { Note("stalled " + ToString(node)); }
 
   // Blocks until `count` events came after those already taken; returns them.
   std::vector<std::string> Take(size_t count) {

@@ -29,6 +29,7 @@ void SimNetwork::Detach(NodeIndex node, bool notify_peers) {
   for (NodeIndex peer = 0; peer < size(); ++peer) {
     if (peer == node) continue;
     ++At(peer, node).connection;
+    At(node, peer).has_stalled = false;
     if (random_.Chance(1, 2)) ++At(node, peer).connection;
     if (notify_peers) TellPeerLost(peer, node);
   }
@@ -42,6 +43,7 @@ void SimNetwork::Send(NodeIndex from, NodeIndex to, Channel channel, std::string
     ++counts_.filtered;
     return;
   }
+  if (bytes.size() > link.limit.bytes) return;
   const uint32_t crc = Crc32c(bytes);
   const Sent sent{
       .channel = channel, .number = ++link.sent, .bytes = MakeBytes(std::move(bytes)), .crc = crc};
@@ -94,6 +96,17 @@ bool SimNetwork::AnyBlocked() const {
 
 void SimNetwork::UnblockAll() {
   for (Link& link : links_) link.blocked = false;
+}
+
+void SimNetwork::LimitSize(NodeIndex from, NodeIndex to, SizeLimit limit) {
+  At(from, to).limit = limit;
+  At(from, to).has_stalled = false;
+}
+
+void SimNetwork::LiftSizeLimits() {
+  for (NodeIndex from = 0; from < size(); ++from) {
+    for (NodeIndex to = 0; to < size(); ++to) LimitSize(from, to, {});
+  }
 }
 
 void SimNetwork::Clog(NodeIndex from, NodeIndex to, Duration until) {

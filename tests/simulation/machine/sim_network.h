@@ -33,6 +33,13 @@ struct LinkOptions {
   size_t capacity = 10'000;
 };
 
+// A link that drops large packets, as with a wrong MTU.
+struct SizeLimit {
+  size_t bytes = SIZE_MAX;
+  // Some large message is always on its way, whatever the workload sends.
+  bool is_busy = false;
+};
+
 // Separate connections of one pair of nodes: what is ordered, is so within a channel.
 using Channel = uint8_t;
 inline constexpr Channel kChannelsMax = 5;
@@ -96,6 +103,13 @@ class SimNetwork {
   bool blocked(NodeIndex from, NodeIndex to) const { return At(from, to).blocked; }
   bool AnyBlocked() const;
   void UnblockAll();
+  // One direction of one link: larger messages vanish. SimTransport stalls their connections.
+  void LimitSize(NodeIndex from, NodeIndex to, SizeLimit limit);
+  const SizeLimit& size_limit(NodeIndex from, NodeIndex to) const { return At(from, to).limit; }
+  void LiftSizeLimits();
+  // Whether the sender's process has given up a connection because of the present limit.
+  void NoteStall(NodeIndex from, NodeIndex to) { At(from, to).has_stalled = true; }
+  bool has_stalled(NodeIndex from, NodeIndex to) const { return At(from, to).has_stalled; }
   // Nothing arrives on this link before `until`; then all of it.
   void Clog(NodeIndex from, NodeIndex to, Duration until);
   // What was held back arrives now.
@@ -116,6 +130,8 @@ class SimNetwork {
   struct Link {
     LinkOptions options;
     bool blocked = false;
+    SizeLimit limit;
+    bool has_stalled = false;
     Duration clogged_until{};
     Duration last_arrival[kChannelsMax] = {};
     size_t in_flight = 0;

@@ -28,6 +28,8 @@ constexpr Duration kRedial = std::chrono::milliseconds(200);
 // A connection is asked whether it lives this often, and closed after this long without an answer.
 constexpr Duration kPingInterval = std::chrono::milliseconds(300);
 constexpr Duration kSilenceMax = std::chrono::seconds(1);
+// As in server/network/peer/peer_link.cc.
+constexpr Duration kStallMax = std::chrono::seconds(10);
 
 struct Frame {
   uint64_t dial = 0;
@@ -111,8 +113,36 @@ bool SimTransport::Send(NodeId to, node::PeerChannel channel, std::string bytes)
   PutVarint(framed, peer.ticket);
   PutVarint(framed, peer.next_sequence++);
   framed += bytes;
-  network_.Send(self_, peer.machine, static_cast<Channel>(channel), std::move(framed));
+  Transmit(peer, static_cast<Channel>(channel), std::move(framed));
   return true;
+}
+
+void SimTransport::Transmit(Peer& peer, Channel channel, std::string framed) {
+  if (framed.size() > network_.size_limit(self_, peer.machine).bytes)
+    peer.stalls.try_emplace(channel, Stall{clock_.Now(), framed.size()});
+  const auto stall = peer.stalls.find(channel);
+  if (stall != peer.stalls.end()) return stall->second.held.push_back(std::move(framed));
+  network_.Send(self_, peer.machine, channel, std::move(framed));
+}
+
+void SimTransport::WatchStalls(NodeId node, Peer& peer) {
+  const SizeLimit limit = network_.size_limit(self_, peer.machine);
+  for (auto& [channel, stall] : std::exchange(peer.stalls, {})) {
+    if (stall.needs_bytes <= limit.bytes) {
+      for (std::string& framed : stall.held) Transmit(peer, channel, std::move(framed));
+    } else if (clock_.Now() - stall.since < kStallMax) {
+      peer.stalls.emplace(channel, std::move(stall));
+    } else {
+      network_.NoteStall(self_, peer.machine);
+      events_->OnPeerStalled(node);
+      // The three connections are one here, so this ends the others too.
+      if (channel == static_cast<Channel>(node::PeerChannel::kUrgent))
+        return Disconnect(node, peer);
+    }
+  }
+  if (!limit.is_busy) return;
+  peer.stalls.try_emplace(static_cast<Channel>(node::PeerChannel::kAppend),
+                          Stall{clock_.Now(), limit.bytes + 1});
 }
 
 void SimTransport::Exchange(const std::string& address, std::string hello, ExchangeDone done) {
@@ -240,6 +270,8 @@ void SimTransport::KeepAlive(NodeId node) {
     Disconnect(node, peer);
     return;
   }
+  WatchStalls(node, peer);
+  if (!peer.connected) return;
   SendControl(peer.machine, kPing, peer.dial, "");
   executor_.PostAt(clock_.Now() + kPingInterval, [this, node, dial = peer.dial] {
     const auto asked = peers_.find(node);
@@ -258,6 +290,7 @@ void SimTransport::OnConnectionLost(NodeIndex machine) {
 
 void SimTransport::Disconnect(NodeId node, Peer& peer) {
   if (!std::exchange(peer.connected, false)) return;
+  peer.stalls.clear();
   events_->OnPeerLost(node);
   executor_.PostAt(clock_.Now() + kRedial, [this, node] { Dial(node); });
 }

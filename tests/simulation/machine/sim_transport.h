@@ -2,6 +2,9 @@
 // messages in order and at most once per connection and channel (what the network repeats, delays
 // beyond its successors or replays is dropped), a silent connection closed and dialled again. One
 // per process life; what it heard in the life before is gone.
+//
+// TCP repeats a lost packet for ever, so a message beyond the link's size limit holds up all later
+// ones of its channel, until the limit is lifted or the connection is given up.
 #ifndef FLOTILLA_TESTS_SIMULATION_MACHINE_SIM_TRANSPORT_H_
 #define FLOTILLA_TESTS_SIMULATION_MACHINE_SIM_TRANSPORT_H_
 
@@ -12,6 +15,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/clock.h"
 #include "base/executor.h"
@@ -44,6 +48,11 @@ class SimTransport : public node::PeerTransport {
   static std::string_view PayloadOf(std::string_view framed);
 
  private:
+  struct Stall {
+    MonoTime since;
+    size_t needs_bytes = 0;
+    std::vector<std::string> held{};
+  };
   // Where this process sends.
   struct Peer {
     NodeIndex machine = 0;
@@ -53,6 +62,7 @@ class SimTransport : public node::PeerTransport {
     uint64_t ticket = 0;  // as the welcome said
     uint64_t next_sequence = 1;
     MonoTime last_heard;
+    std::map<Channel, Stall> stalls;
   };
   // Who dialled this process; only such are listened to.
   struct Caller {
@@ -75,6 +85,8 @@ class SimTransport : public node::PeerTransport {
   void Dial(NodeId node);
   void Disconnect(NodeId node, Peer& peer);
   void KeepAlive(NodeId node);
+  void Transmit(Peer& peer, Channel channel, std::string framed);
+  void WatchStalls(NodeId node, Peer& peer);
   // The peer whose dial this is, if it still is; null otherwise.
   Peer* FindDial(NodeIndex machine, uint64_t dial, NodeId* node);
   void SendControl(NodeIndex to, uint8_t kind, uint64_t id, std::string_view payload);

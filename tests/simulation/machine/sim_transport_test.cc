@@ -32,6 +32,7 @@ class Process : public node::PeerEvents {
 
   SimTransport& transport() { return *transport_; }
   const std::vector<std::string>& inbox() const { return inbox_; }
+  int stalls() const { return stalls_; }
 
   absl::StatusOr<std::string> OnExchange(std::string_view) override { return LocalHello(); }
   absl::StatusOr<NodeId> OnHandshake(std::string_view hello) override {
@@ -43,6 +44,7 @@ class Process : public node::PeerEvents {
   }
   void OnPeerConnected(NodeId) override {}
   void OnPeerLost(NodeId) override {}
+  void OnPeerStalled(NodeId) override { ++stalls_; }
 
  private:
   void Start() {
@@ -58,6 +60,7 @@ class Process : public node::PeerEvents {
   SimMachine machine_;
   std::unique_ptr<SimTransport> transport_;
   std::vector<std::string> inbox_;
+  int stalls_ = 0;
 };
 
 class SimTransportTest : public ::testing::Test {
@@ -73,8 +76,8 @@ class SimTransportTest : public ::testing::Test {
     EXPECT_THAT(receiver_.inbox(), ElementsAre("once"));
   }
 
-  void Send(std::string bytes) {
-    sender_.transport().Send(NodeOf(1), node::PeerChannel::kUrgent, std::move(bytes));
+  void Send(std::string bytes, node::PeerChannel channel = node::PeerChannel::kUrgent) {
+    sender_.transport().Send(NodeOf(1), channel, std::move(bytes));
     world_.RunFor(milliseconds(50));
   }
 
@@ -106,6 +109,30 @@ TEST_F(SimTransportTest, ARepeatedDialDoesNotPassForTheConnectionThatIsGone) {
   world_.RunFor(seconds(1));
   Send("heard");
   EXPECT_THAT(receiver_.inbox(), ElementsAre("heard"));
+}
+
+TEST_F(SimTransportTest, ALargeMessageHoldsUpItsChannelUntilTheLimitIsLifted) {
+  const std::string large(200, 'x');
+  network_.LimitSize(0, 1, {.bytes = 100});
+  Send(large, node::PeerChannel::kAppend);
+  Send("behind", node::PeerChannel::kAppend);
+  Send("beside");
+  world_.RunFor(seconds(5));
+  EXPECT_THAT(receiver_.inbox(), ElementsAre("once", "beside"));
+  network_.LiftSizeLimits();
+  world_.RunFor(seconds(10));
+  EXPECT_THAT(receiver_.inbox(), ElementsAre("once", "beside", large, "behind"));
+  EXPECT_EQ(sender_.stalls(), 0);
+}
+
+TEST_F(SimTransportTest, AStalledConnectionIsGivenUpWithAllThatItHolds) {
+  network_.LimitSize(0, 1, {.bytes = 100});
+  Send(std::string(200, 'x'), node::PeerChannel::kAppend);
+  Send("behind", node::PeerChannel::kAppend);
+  world_.RunFor(seconds(11));
+  Send("anew", node::PeerChannel::kAppend);
+  EXPECT_THAT(receiver_.inbox(), ElementsAre("once", "anew"));
+  EXPECT_EQ(sender_.stalls(), 1);
 }
 
 }  // namespace

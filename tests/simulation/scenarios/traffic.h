@@ -49,6 +49,7 @@ enum class MessageKind : uint8_t {
   kProgressReport,
   kHistoryReport,
   kWriteLimit,
+  kLinkCheck,
   kClockQuestion,
   kClockAnswer,
 };

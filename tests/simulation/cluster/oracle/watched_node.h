@@ -96,6 +96,7 @@ class WatchedNode final : public node::Node {
   }
   void OnPeerConnected(NodeId node) override { node_->OnPeerConnected(node); }
   void OnPeerLost(NodeId node) override { node_->OnPeerLost(node); }
+  void OnPeerStalled(NodeId node) override { node_->OnPeerStalled(node); }
 
  private:
   using Deadlines = std::multiset<MonoTime>;
