@@ -12,7 +12,8 @@ AREAS = ("election", "log", "commit", "reads", "membership", "snapshots", "space
          "liveness", "callers", "client", "stops", "restarts", "losses", "promptness", "leftovers",
          "in_place", "rewrites", "sends", "expiry", "commands", "outage", "backup", "scrub",
          "upgrade", "users", "watches", "leases", "transactions", "redis_scripts",
-         "trees", "blocking", "databases", "channels", "rollback", "harness")
+         "trees", "blocking", "databases", "channels", "rollback", "links", "operators",
+         "harness")
 
 
 @dataclasses.dataclass(frozen=True)

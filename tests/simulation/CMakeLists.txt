@@ -125,6 +125,7 @@ flotilla_library(simulation_worlds
     cluster/fault_atlas.cc
     cluster/oracle/cluster_oracle.cc
     cluster/oracle/group_oracle.cc
+    cluster/oracle/operator_judge.cc
     cluster/oracle/state_witness.cc
     cluster/oracle/watched_engine.cc
     cluster/oracle/watched_node.cc
@@ -136,6 +137,7 @@ flotilla_library(simulation_worlds
     cluster/world/convergence_check.cc
     cluster/world/core_healer.cc
     cluster/world/direct_callers.cc
+    cluster/world/health_judge.cc
     cluster/world/inspecting_runner.cc
     cluster/world/known_shards.cc
     cluster/world/leftover_check.cc
@@ -188,6 +190,7 @@ flotilla_library(simulation_worlds
     cluster/fault_atlas.h
     cluster/oracle/cluster_oracle.h
     cluster/oracle/group_oracle.h
+    cluster/oracle/operator_judge.h
     cluster/oracle/state_witness.h
     cluster/oracle/watched_engine.h
     cluster/oracle/watched_node.h
@@ -201,6 +204,7 @@ flotilla_library(simulation_worlds
     cluster/world/core_healer.h
     cluster/world/direct_callers.h
     cluster/world/durable_log.h
+    cluster/world/health_judge.h
     cluster/world/inspecting_runner.h
     cluster/world/known_shards.h
     cluster/world/leftover_check.h
@@ -232,6 +236,7 @@ flotilla_library(simulation_worlds
     raft/raft_world.h
   DEPS
     flotilla::client_core
+    flotilla::health
     flotilla::history
     flotilla::map_engine
     flotilla::raft

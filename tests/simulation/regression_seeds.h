@@ -67,6 +67,8 @@ inline constexpr RegressionSeed kClusterRegressions[] = {
     {1798320004305, "a check asked the disk for its free space, and that call was made to fail"},
     {1798349702383, "a busy node reported a refused snapshot long after its space had returned"},
     {559, "a crashed sender's snapshot kept the slot that a shard needed to regain a majority"},
+    {2, "a leader made checkpoints without end for a follower that large messages did not reach"},
+    {296, "an empty replica stayed loyal to a leader whose large messages did not arrive"},
 };
 
 inline constexpr RegressionSeed kCoordinationRegressions[] = {

@@ -42,6 +42,11 @@ constexpr std::string_view kRaftMarks[] = {
 constexpr std::string_view kClusterMarks[] = {
     "atlas.beyond",
     "atlas.wiped",
+    "check.health_tolerates",
+    "check.operator_answer",
+    "check.operation_took_effect",
+    "cluster.size_limit_stays",
+    "log.peer_avoided",
     "check.slots",
     "check.state_removal",
     "caller.answer_repeated",

@@ -98,7 +98,10 @@ ClusterHost::ClusterHost(SimWorld& world, SimNetwork& network, RunRecord& record
           record),
       machines_(MakeMachines(world, network, options_.machines(), options_.machine)),
       processes_(options_.machines()) {
-  oracle_.WatchNewest(events_.newest);
+  oracle_.WatchNewest([this](ShardId shard, const auto& batch, const auto& state) {
+    events_.newest(shard, batch, state);
+    if (options_.judges_operators) operator_judge_.OnNewest(shard, state);
+  });
   if (options_.logs_may_fork) oracle_.AllowDifferentStates();
   oracle_.WatchOrders(
       [this](NodeIndex machine, const node::ShardOrder& order) { JudgeOrder(machine, order); });
@@ -195,7 +198,8 @@ absl::Status ClusterHost::StartCore(NodeIndex node, const node::NodeOptions& opt
     return bytes;
   };
   const auto watch = [this, &process](std::unique_ptr<node::Node> started) {
-    auto watched = std::make_unique<WatchedNode>(std::move(started), record_);
+    auto watched = std::make_unique<WatchedNode>(
+        std::move(started), record_, options_.judges_operators ? &operator_judge_ : nullptr);
     process.node = watched.get();
     return watched;
   };

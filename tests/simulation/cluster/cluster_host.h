@@ -45,6 +45,8 @@ struct ClusterHostOptions {
   bool checks_messages = true;
   // A disk goes back in time, so replicas may commit different entries, and say so.
   bool logs_may_fork = false;
+  // Whether the answers to operators' calls must agree with what the groups have committed.
+  bool judges_operators = false;
 
   NodeIndex machines() const { return initial_nodes + spares; }
 };
@@ -148,6 +150,7 @@ class ClusterHost {
   SimNetwork& network_;
   RunRecord& record_;
   ClusterOracle oracle_;
+  OperatorJudge operator_judge_{record_};
   NullLogger audit_;
   FixedNames names_;
   bool engines_healed_ = false;

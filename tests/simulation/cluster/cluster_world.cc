@@ -89,6 +89,7 @@ ClusterWorld::ClusterWorld(uint64_t seed, const ClusterWorldOptions& options, st
                                    [this] { return supervisor_.core(); });
   CheckStateRemovals(run_);
   AuditLogs(run_);
+  runner_.Observe([this] { health_.JudgeWhenDue(); });
   run_.faults.Add("loss", run_.options.loss_interval,
                   [this](Random& random) { loss_.LoseSomeMachine(random); });
   run_.faults.Add("client", run_.options.client_fault_interval,
@@ -158,7 +159,8 @@ std::unique_ptr<ClusterHost> ClusterWorld::MakeHost() {
                          .node = run_.options.node,
                          .engine = run_.options.engine,
                          .real_leveldb = run_.options.real_leveldb,
-                         .server = run_.options.server},
+                         .server = run_.options.server,
+                         .judges_operators = true},
       ClusterHost::Events{
           .died =
               [this](NodeIndex node) {
@@ -291,6 +293,7 @@ RunResult RunClusterWorld(const RunRequest& request) {
   options.skipped_faults = request.skipped_faults;
   if (request.scrubs) options.DrawScrubbing(random);
   options.DrawSettings(random);
+  options.DrawSizeLimits(request.seed);
   ClusterWorld world(request.seed, options, request.trace);
   RunResult result = world.Run();
   if (request.history != nullptr) {

@@ -18,6 +18,7 @@
 #include "tests/simulation/cluster/world/convergence_check.h"
 #include "tests/simulation/cluster/world/core_healer.h"
 #include "tests/simulation/cluster/world/direct_callers.h"
+#include "tests/simulation/cluster/world/health_judge.h"
 #include "tests/simulation/cluster/world/inspecting_runner.h"
 #include "tests/simulation/cluster/world/known_shards.h"
 #include "tests/simulation/cluster/world/leftover_check.h"
@@ -66,6 +67,7 @@ class ClusterWorld {
   KnownShards shards_{run_};
   Supervisor supervisor_{run_};
   InspectingRunner runner_{run_, shards_};
+  HealthJudge health_{run_};
   MachineLoss loss_{run_, shards_, supervisor_};
   ConvergenceCheck convergence_{run_, shards_, supervisor_, runner_};
   PromptnessJudge promptness_judge_{run_, shards_, supervisor_};

@@ -56,7 +56,8 @@ void HealingCluster::MakeHost(ClusterHost::Events events) {
                                                                .node = options.node,
                                                                .engine = options.engine,
                                                                .real_leveldb = options.real_leveldb,
-                                                               .server = options.server},
+                                                               .server = options.server,
+                                                               .judges_operators = true},
                                             std::move(events));
 }
 
@@ -116,7 +117,7 @@ void HealingCluster::InjectFaults() {
   runner_.RunUntil(run_.world.now() + run_.options.safety_time);
 }
 
-void HealingCluster::Heal() {
+void HealingCluster::HealAllBut(const std::set<NodeIndex>& minority) {
   run_.safety_phase = false;
   run_.nemesis->Stop();
   if (run_.record.failed()) return;
@@ -126,9 +127,10 @@ void HealingCluster::Heal() {
   std::vector<NodeIndex> all(run_.host->size());
   std::iota(all.begin(), all.end(), NodeIndex{0});
   supervisor_.SetCore(all);
+  supervisor_.RemoveFromCore(minority);
   SimDiskOptions disk = run_.options.machine.disk;
   disk.stall = 0;
-  for (const NodeIndex node : all) {
+  for (const NodeIndex node : supervisor_.core()) {
     SimMachine& machine = run_.host->machine(node);
     machine.clock().SetRate(1'000'000);
     machine.SurviveCalls();
@@ -140,6 +142,53 @@ void HealingCluster::Heal() {
     supervisor_.StartSoon(node);
   }
   run_.record.Trace("healed");
+}
+
+std::set<NodeIndex> HealingCluster::HealMajority() {
+  Random random = run_.world.Stream("lasting faults");
+  const std::set<NodeIndex> minority = ChooseMinority(random);
+  HealAllBut(minority);
+  for (const NodeIndex node : minority) {
+    run_.record.Trace("stays broken: node " + std::to_string(node));
+    SimMachine& machine = run_.host->machine(node);
+    if (machine.running() && random.Chance(1, 6)) {
+      run_.record.Mark("cluster.process_stays_frozen");
+      machine.executor().Stall(run_.world.now() + std::chrono::hours(1));
+    } else {
+      supervisor_.CutOff(node);
+    }
+  }
+  return minority;
+}
+
+// Any two of three machines hold a majority, unless somebody has changed the members of a group.
+bool HealingCluster::HasFixedMembers() {
+  if (run_.host->size() != 3 || run_.options.HasMembershipChanges()) return false;
+  for (NodeIndex node = 0; node < run_.host->size(); ++node) {
+    if (HasFailedReplica(*run_.host, node, shards_.Groups())) return false;
+  }
+  return !run_.record.marks().contains("log.replica_repair_step");
+}
+
+std::set<NodeIndex> HealingCluster::ChooseMinority(Random& random) {
+  std::vector<NodeIndex> order(run_.host->size());
+  std::iota(order.begin(), order.end(), NodeIndex{0});
+  random.Shuffle(order);
+  if (run_.safety_phase && HasFixedMembers()) {
+    run_.record.Mark("cluster.minority_never_healed");
+    return {order.front()};
+  }
+  // The majorities of changing groups are known only when all nodes run.
+  Heal();
+  Settle();
+  std::set<NodeIndex> minority;
+  for (const NodeIndex node : order) {
+    minority.insert(node);
+    if (!loss_.CanSpare(minority)) minority.erase(node);
+    // The balancer plans for one failed machine at a time.
+    if (run_.options.node.balance && !minority.empty()) break;
+  }
+  return minority;
 }
 
 void HealingCluster::MaybeBreakOneLink() {

@@ -1,11 +1,13 @@
 // A HealingCluster suffers the cluster world's faults, splits and moves, but no lasting damage.
-// Afterwards every machine is healed, so a world can demand what needs all nodes. The world that
+// A minority may then stay broken for a while. In the end every machine is healed, so a world can
+// demand what needs all nodes. The world that
 // owns it adds the callers and the checks.
 #ifndef FLOTILLA_TESTS_SIMULATION_CLUSTER_HEALING_CLUSTER_H_
 #define FLOTILLA_TESTS_SIMULATION_CLUSTER_HEALING_CLUSTER_H_
 
 #include <cstdint>
 #include <functional>
+#include <set>
 #include <string>
 
 #include "absl/status/status.h"
@@ -13,6 +15,7 @@
 #include "tests/simulation/cluster/world/convergence_check.h"
 #include "tests/simulation/cluster/world/inspecting_runner.h"
 #include "tests/simulation/cluster/world/known_shards.h"
+#include "tests/simulation/cluster/world/machine_loss.h"
 #include "tests/simulation/cluster/world/member_changer.h"
 #include "tests/simulation/cluster/world/shard_splitter.h"
 #include "tests/simulation/cluster/world/supervisor.h"
@@ -36,7 +39,10 @@ class HealingCluster {
   // Runs the safety phase.
   void InjectFaults();
   // Ends all faults. From now on every process that ends is started again.
-  void Heal();
+  void Heal() { HealAllBut({}); }
+  // Heals a majority of every group and makes it the supervisor's core. The other machines get
+  // faults that last until the next Heal. Returns them; there are none if no machine can be spared.
+  std::set<NodeIndex> HealMajority();
   // In half of the runs, cuts one link for good, in one direction or in both. Call it after Heal.
   void MaybeBreakOneLink();
   // Waits until all replicas have caught up.
@@ -61,6 +67,9 @@ class HealingCluster {
   void MakeFaults();
   void AddChange(const std::string& name, Duration interval, const std::function<void()>& change);
   void OnStopped(NodeIndex node, const absl::Status& why);
+  void HealAllBut(const std::set<NodeIndex>& minority);
+  bool HasFixedMembers();
+  std::set<NodeIndex> ChooseMinority(Random& random);
   bool KnowEachOther(NodeIndex count) const;
 
   const MayStop may_stop_;
@@ -69,6 +78,7 @@ class HealingCluster {
   Supervisor supervisor_{run_};
   InspectingRunner runner_{run_, shards_};
   ConvergenceCheck convergence_{run_, shards_, supervisor_, runner_};
+  MachineLoss loss_{run_, shards_, supervisor_};
   MemberChanger member_changer_{run_, shards_, supervisor_};
   ShardSplitter splitter_{run_, shards_, runner_};
 };

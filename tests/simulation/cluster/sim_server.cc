@@ -49,6 +49,9 @@ class OpenExchange : public virtual SimExchange, public std::enable_shared_from_
   }
   void Cancel() override { EndForClient(grpc::Status::CANCELLED); }
   void OnDeath() { Retire({grpc::StatusCode::UNAVAILABLE, "the node is down"}); }
+  void GiveUp() {
+    if (TellClient({grpc::StatusCode::UNAVAILABLE, "the node does not answer"})) DeliverSoon();
+  }
 
  protected:
   struct Output {
@@ -75,10 +78,16 @@ class OpenExchange : public virtual SimExchange, public std::enable_shared_from_
     DeliverSoon();
   }
 
-  void EndForClient(const grpc::Status& status) {
-    if (events_ == nullptr) return;
+  // Returns false if the exchange had ended for the client already.
+  bool TellClient(const grpc::Status& status) {
+    if (events_ == nullptr) return false;
     process_->world.After(Duration(0), EventKind::kWorld, kWorldNode,
                           [events = std::move(events_), status] { events->on_end(status); });
+    return true;
+  }
+
+  void EndForClient(const grpc::Status& status) {
+    if (!TellClient(status)) return;
     Post([this] { OnClientGone(); });
     DeliverSoon();
   }
@@ -365,6 +374,10 @@ class SimServerImpl final : public SimServer {
 
   void OnDeath() override {
     for (const auto& [number, exchange] : std::exchange(process_.open, {})) exchange->OnDeath();
+  }
+
+  void LoseClients() override {
+    for (const auto& [number, exchange] : process_.open) exchange->GiveUp();
   }
 
   server::ServerCore& core() override { return process_.core; }

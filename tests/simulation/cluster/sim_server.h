@@ -86,6 +86,9 @@ class SimServer {
   virtual void OnDeath() = 0;
   virtual ~SimServer() = default;
 
+  // All clients give up, as if the process had died. The server is not told.
+  virtual void LoseClients() = 0;
+
   virtual server::ServerCore& core() = 0;
 
   // The names of all gRPC methods, such as "flotilla.v1.KvService/Put".

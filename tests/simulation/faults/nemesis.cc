@@ -2,6 +2,7 @@
 
 #include <initializer_list>
 #include <iterator>
+#include <numeric>
 #include <utility>
 
 namespace flotilla::simulation {
@@ -74,6 +75,7 @@ Nemesis::Nemesis(World world, const NemesisOptions& options)
   AddFault("disk errors", options.disk_errors, &Nemesis::DiskErrors);
   AddFault("disk full", options.disk_full, &Nemesis::DiskFull);
   AddFault("stop", options.stop, &Nemesis::EndInOrder);
+  AddFault("size limit", options.size_limit, &Nemesis::DropLargeMessages);
 }
 
 void Nemesis::AddFault(std::string_view name, Duration mean, Fault fault) {
@@ -322,6 +324,7 @@ void Nemesis::EndPartition() {
 void Nemesis::HealNetwork() {
   EndPartition();
   world_.network.UnclogAll();
+  world_.network.LiftSizeLimits();
 }
 
 void Nemesis::Clog(Random& random) {
@@ -337,6 +340,36 @@ void Nemesis::BreakConnection(Random& random) {
   const NodeIndex b = AnyMachine(random);
   const bool begun = world_.faults.Begin(Name(Name("break connection", a) + " -", b));
   if (begun && a != b) world_.network.BreakConnection(a, b);
+}
+
+// On one link, on all links of one machine, or on all links. A stall takes ten seconds to notice,
+// so one such fault lasts long, and no other begins meanwhile.
+void Nemesis::DropLargeMessages(Random& random) {
+  const NodeIndex node = AnyMachine(random);
+  const uint64_t extent = random.Below(4);
+  std::vector<NodeIndex> all(world_.machines.size());
+  std::iota(all.begin(), all.end(), NodeIndex{0});
+  const Duration time = milliseconds(random.Between(1'000, 25'000));
+  if (!world_.faults.Begin(Name("size limit around", node)) || std::exchange(limits_sizes_, true))
+    return;
+  for (const NodeIndex each : extent == 0 ? all : std::vector{node})
+    LimitSizes(each, extent == 1 ? std::vector{AnyMachine(random)} : all, false, random);
+  Later(time, [this] {
+    world_.network.LiftSizeLimits();
+    limits_sizes_ = false;
+  });
+}
+
+void Nemesis::LimitSizes(NodeIndex node, const std::vector<NodeIndex>& peers, bool are_busy,
+                         Random& random) {
+  // Simulated workloads send little, so their packets are small as well.
+  const SizeLimit limit{.bytes = random.Between(300, 1'400), .is_busy = are_busy};
+  const uint64_t direction = random.Below(4);
+  for (const NodeIndex peer : peers) {
+    if (peer == node) continue;
+    if (direction != 0) world_.network.LimitSize(node, peer, limit);
+    if (direction != 1) world_.network.LimitSize(peer, node, limit);
+  }
 }
 
 void Nemesis::Stall(Random& random) {

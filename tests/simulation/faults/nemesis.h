@@ -40,6 +40,8 @@ struct NemesisOptions {
   Duration disk_full{};    // for a while
   // For worlds whose processes can end in order.
   Duration stop{};
+  // For worlds with a SimTransport: some links drop large messages for a while.
+  Duration size_limit{};
 
   Duration downtime_mean = std::chrono::seconds(1);
   Duration partition_mean = std::chrono::seconds(3);
@@ -78,7 +80,8 @@ class Nemesis {
 
   // Nothing that is pending happens any more; what is broken stays so.
   void Stop();
-  // Ends all partitions and clogs. Not a link may be blocked after it, or the run has failed.
+  // Ends all partitions, clogs and size limits. Not a link may be blocked after it, or the run has
+  // failed.
   void HealNetwork();
 
   // A process died, whatever of: it will be restarted.
@@ -91,6 +94,9 @@ class Nemesis {
   }
   // As a supervisor does: whose patience ends some time after `limit`.
   void StopInOrder(NodeIndex node, Duration limit);
+  // Has the links between the node and these peers drop large messages, in one direction or both.
+  void LimitSizes(NodeIndex node, const std::vector<NodeIndex>& peers, bool are_busy,
+                  Random& random);
   // Whether a full disk of this machine has got its space back since that time.
   bool ReturnedSpaceSince(NodeIndex node, Duration time) const;
 
@@ -106,6 +112,7 @@ class Nemesis {
   void Swizzle(Random& random);
   void Clog(Random& random);
   void BreakConnection(Random& random);
+  void DropLargeMessages(Random& random);
   void Stall(Random& random);
   void SetClock(Random& random);
   void EndInOrder(Random& random);
@@ -131,6 +138,7 @@ class Nemesis {
   // The cuts that are in force, or were last.
   uint64_t cuts_ = 0;
   std::string cuts_name_;
+  bool limits_sizes_ = false;
   // By a swizzle.
   std::set<NodeIndex> isolated_;
   uint64_t blocked_before_cuts_ = 0;

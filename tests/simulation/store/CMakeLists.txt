@@ -69,6 +69,7 @@ flotilla_library(simulation_store
     callers/lease_actions.cc
     callers/listing.cc
     callers/native_actions.cc
+    callers/nested_commands.cc
     callers/ports.cc
     callers/redis_actions.cc
     callers/redis_node_actions.cc
@@ -90,6 +91,7 @@ flotilla_library(simulation_store
     callers/http_messages.h
     callers/lease_actions.h
     callers/listing.h
+    callers/nested_commands.h
     callers/ports.h
     callers/request.h
     callers/watchers.h

@@ -139,6 +139,7 @@ StoreOptions StoreOptions::Draw(const RunRequest& request, const std::set<Featur
   DrawPace(random, cluster);
   DrawSizes(random, options);
   cluster.DrawSmallBudgets(request.seed);
+  cluster.DrawSizeLimits(request.seed);
   cluster.real_leveldb = random.Chance(1, 6);
   // A sector of its MANIFEST must keep its old or its new contents (docs/formats.md).
   if (cluster.real_leveldb) cluster.nemesis.crash.zero = cluster.nemesis.crash.garbage = 0;

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -14,6 +15,7 @@
 #include "flotilla/v1/cluster_service.pb.h"
 #include "kv/metadata/metadata.h"
 #include "tests/simulation/cluster/healing_cluster.h"
+#include "tests/simulation/cluster/world/health_judge.h"
 #include "tests/simulation/faults/shrunk_limits.h"
 #include "tests/simulation/store/callers/administrator.h"
 #include "tests/simulation/store/callers/backups.h"
@@ -47,8 +49,8 @@ class StoreWorld {
 
   RunResult Run() {
     for (const auto phase :
-         {&StoreWorld::Start, &StoreWorld::RunFaults, &StoreWorld::DemandProgress,
-          &StoreWorld::Disturb, &StoreWorld::Drain, &StoreWorld::Check}) {
+         {&StoreWorld::Start, &StoreWorld::RunFaults, &StoreWorld::OutlastFaults,
+          &StoreWorld::HealAll, &StoreWorld::Disturb, &StoreWorld::Drain, &StoreWorld::Check}) {
       if (!run_.record.failed()) (this->*phase)();
     }
     return cluster_.Finish(context_.requests, context_.served);
@@ -63,6 +65,8 @@ class StoreWorld {
     cluster_.Heal();
     callers_.RestUntil(Duration::max());
   }
+  void OutlastFaults();
+  void HealAll();
   void DemandProgress();
   void UseLeasesAlone();
   void Disturb();
@@ -87,6 +91,7 @@ class StoreWorld {
   KeyOracle keys_{run_, time_, options_.all_keys};
   TxnOracle txns_{run_};
   LogOracle log_{run_, keys_, txns_};
+  HealthJudge health_{run_};
   AccessChecker access_{run_, run_.options.server.access_max_age};
   CallerContext context_{options_, run_, time_, keys_, access_};
   Callers callers_{context_};
@@ -97,6 +102,7 @@ class StoreWorld {
   std::optional<StepFaults> step_faults_;
   std::optional<LaggingLeaders> lagging_leaders_;
   bool has_outage_ = false;
+  bool checks_lateness_ = false;
   size_t end_of_calls_ = 0;  // in the timeline
   std::vector<uint64_t> regime_;
   Duration regime_since_{};
@@ -128,6 +134,7 @@ ClusterHost::Events StoreWorld::Events() {
 }
 
 void StoreWorld::Start() {
+  cluster_.runner().Observe([this] { health_.JudgeWhenDue(); });
   cluster_.Form(run_.options.machines());
   run_.network.SetAllLinks(LinkOptions());
   cluster_.Await([this] {
@@ -186,7 +193,30 @@ void StoreWorld::RunFaults() {
   backups_.Follow(run_.options.safety_time);
 }
 
-void StoreWorld::DemandProgress() {
+// Clients stay away from the broken machines, as they would behind a load balancer.
+void StoreWorld::OutlastFaults() {
+  if (run_.world.Stream("outlast").Chance(1, 2)) return;
+  callers_.RestUntil(Duration::max());
+  // Switching access control on needs every node.
+  if (administrator_.has_value()) {
+    Heal();
+    administrator_->AwaitAccessControl(1);
+  }
+  const std::set<NodeIndex> minority = cluster_.HealMajority();
+  if (minority.empty()) return;
+  context_.ports.Avoid(minority);
+  cluster_.runner().RunUntil(cluster_.supervisor().noticed_at());
+  DemandProgress();
+  cluster_.Await([this] { return watchers_.WhatIsOwed(); });
+  run_.record.Mark("cluster.faults_outlasted");
+  context_.is_settled = false;
+  counts_since_.reset();
+  // The restart ends what their clients have left behind.
+  for (const NodeIndex node : minority) run_.nemesis->Crash(node, /*power_off=*/false);
+  context_.ports.Avoid({});
+}
+
+void StoreWorld::HealAll() {
   // The outage drill needs three fixed replicas, clocks that it controls, and no login.
   has_outage_ = options_.Has(Feature::kTtls) && run_.host->size() == 3 &&
                 !run_.options.HasMembershipChanges() && time_.drift_ppm() == 0 &&
@@ -195,9 +225,14 @@ void StoreWorld::DemandProgress() {
   Heal();
   if (!has_outage_) cluster_.MaybeBreakOneLink();
   if (administrator_.has_value()) administrator_->AwaitAccessControl(1);
+  DemandProgress();
+}
+
+void StoreWorld::DemandProgress() {
   cluster_.Settle();
-  CheckLateness();
-  callers_.DemandProgress();
+  context_.is_settled = true;
+  if (!std::exchange(checks_lateness_, true)) CheckLateness();
+  callers_.DemandProgress(cluster_.supervisor().core());
   cluster_.Await([this] { return callers_.WhatIsOwed(); });
   if (options_.Has(Feature::kLeases)) UseLeasesAlone();
   if (administrator_.has_value()) administrator_->MaybeOutlastToken();
@@ -311,7 +346,7 @@ void StoreWorld::AllowForDiskWaits(const std::vector<node::ReplicaStatus>& leade
 std::vector<node::ReplicaStatus> StoreWorld::Leaders() const {
   std::vector<node::ReplicaStatus> leaders;
   for (NodeIndex node = 0; node < run_.host->size(); ++node) {
-    if (run_.host->node(node) == nullptr) continue;
+    if (context_.ports.ServerAt(node) == nullptr) continue;
     for (const node::ReplicaStatus& replica : run_.host->node(node)->Status().replicas) {
       if (replica.raft.role == raft::Role::kLeader) leaders.push_back(replica);
     }
@@ -320,9 +355,11 @@ std::vector<node::ReplicaStatus> StoreWorld::Leaders() const {
 }
 
 std::vector<uint64_t> StoreWorld::Regime(const std::vector<node::ReplicaStatus>& leaders) const {
-  if (log_.AwaitsFirstTick() || leaders.size() != log_.shard_count()) return {};
+  if (!context_.is_settled || log_.AwaitsFirstTick() || leaders.size() != log_.shard_count())
+    return {};
   std::vector<uint64_t> regime;
   for (NodeIndex node = 0; node < run_.host->size(); ++node) {
+    if (context_.ports.avoided().contains(node)) continue;
     if (run_.host->node(node) == nullptr || run_.host->IsStopping(node)) return {};
     regime.push_back(run_.host->machine(node).life());
   }
@@ -338,6 +375,9 @@ constexpr std::string_view kRareSituations =
     "backup.point_checked call.batch_undone call.in_cluster_wide_session call.denied call.refused "
     "call.unknown channel.message_missed "
     "blocking.hung_up blocking.timed_out "
+    "check.health_tolerates check.operator_answer cluster.faults_outlasted "
+    "cluster.minority_never_healed cluster.process_stays_frozen cluster.size_limit_stays "
+    "log.peer_avoided redis.script_in_multi txn.long_chain "
     "cluster.link_stays_broken cluster.membership_changed cluster.settings_changed "
     "cluster.shard_split cluster.transferred error.REASON_DISK_FULL error.REASON_TXN_CONFLICT "
     "error.REASON_QUOTA_EXCEEDED error.REASON_RATE_LIMITED lock.served_in_order redis.moved "

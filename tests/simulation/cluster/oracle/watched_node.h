@@ -13,15 +13,16 @@
 #include <vector>
 
 #include "node/node.h"
+#include "tests/simulation/cluster/oracle/operator_judge.h"
 #include "tests/simulation/run_record.h"
 
 namespace flotilla::simulation {
 
 class WatchedNode final : public node::Node {
  public:
-  // The record outlives the node.
-  WatchedNode(std::unique_ptr<node::Node> node, RunRecord& record)
-      : node_(std::move(node)), record_(record) {}
+  // The record outlives the node, and so does the judge, which is optional.
+  WatchedNode(std::unique_ptr<node::Node> node, RunRecord& record, OperatorJudge* judge = nullptr)
+      : node_(std::move(node)), record_(record), judge_(judge) {}
 
   // Requests that should have had their answers by `when`, and have none.
   size_t Overdue(MonoTime when) const {
@@ -34,18 +35,23 @@ class WatchedNode final : public node::Node {
 
   void ChangeMembership(ShardId shard, const raft::ConfigurationChange& change,
                         absl::AnyInvocable<void(absl::Status)> done) override {
+    if (judge_ != nullptr) return judge_->ChangeMembership(*node_, shard, change, std::move(done));
     node_->ChangeMembership(shard, change, std::move(done));
   }
   void TransferLeadership(ShardId shard, NodeId target,
                           absl::AnyInvocable<void(absl::Status)> done) override {
+    if (judge_ != nullptr)
+      return judge_->TransferLeadership(*node_, shard, target, std::move(done));
     node_->TransferLeadership(shard, target, std::move(done));
   }
   void SplitShard(ShardId shard, const kv::SplitShard& split,
                   absl::AnyInvocable<void(absl::Status)> done) override {
+    if (judge_ != nullptr) return judge_->SplitShard(*node_, shard, split, std::move(done));
     node_->SplitShard(shard, split, std::move(done));
   }
   void SetNodeDuty(NodeId node, sharding::NodeDuty duty,
                    absl::AnyInvocable<void(absl::Status)> done) override {
+    if (judge_ != nullptr) return judge_->SetNodeDuty(*node_, node, duty, std::move(done));
     node_->SetNodeDuty(node, duty, std::move(done));
   }
   absl::StatusOr<std::vector<node::OperationStatus>> Operations() const override {
@@ -53,13 +59,16 @@ class WatchedNode final : public node::Node {
   }
   void BeginOperation(const sharding::Step& step,
                       absl::AnyInvocable<void(absl::StatusOr<kv::OperationId>)> done) override {
+    if (judge_ != nullptr) return judge_->BeginOperation(*node_, step, std::move(done));
     node_->BeginOperation(step, std::move(done));
   }
   void CancelOperation(kv::OperationId operation,
                        absl::AnyInvocable<void(absl::Status)> done) override {
+    if (judge_ != nullptr) return judge_->CancelOperation(*node_, operation, std::move(done));
     node_->CancelOperation(operation, std::move(done));
   }
   void ChangeSettings(const sharding::SettingsChange& change, node::SettingsDone done) override {
+    if (judge_ != nullptr) return judge_->ChangeSettings(*node_, change, std::move(done));
     node_->ChangeSettings(change, std::move(done));
   }
   void PlanChanges(const std::vector<node::DutyChange>& changes,
@@ -96,7 +105,10 @@ class WatchedNode final : public node::Node {
   }
   void OnPeerConnected(NodeId node) override { node_->OnPeerConnected(node); }
   void OnPeerLost(NodeId node) override { node_->OnPeerLost(node); }
-  void OnPeerStalled(NodeId node) override { node_->OnPeerStalled(node); }
+  void OnPeerStalled(NodeId node) override {
+    record_.Mark("network.connection_stalled");
+    node_->OnPeerStalled(node);
+  }
 
  private:
   using Deadlines = std::multiset<MonoTime>;
@@ -109,6 +121,7 @@ class WatchedNode final : public node::Node {
   const std::shared_ptr<Deadlines> owed_ = std::make_shared<Deadlines>();
   const std::unique_ptr<node::Node> node_;
   RunRecord& record_;
+  OperatorJudge* const judge_;
 };
 
 }  // namespace flotilla::simulation

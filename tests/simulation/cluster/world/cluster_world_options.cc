@@ -231,6 +231,11 @@ void ClusterWorldOptions::DrawSmallBudgets(uint64_t seed) {
   lower(client.core.link.quiet_after, milliseconds(20));
 }
 
+void ClusterWorldOptions::DrawSizeLimits(uint64_t seed) {
+  Random random = SimWorld(seed).Stream("size limits");
+  if (random.Chance(1, 6)) nemesis.size_limit = milliseconds(random.Between(500, 5'000));
+}
+
 ClusterWorldOptions ClusterWorldOptions::Draw(Random& random) {
   ClusterWorldOptions options;
   options.nodes = static_cast<uint32_t>(random.Chance(1, 8) ? random.Between(1, 5) : 3);

@@ -93,6 +93,8 @@ struct ClusterWorldOptions {
   void DrawSettings(Random& random);
   // Lowers some of the sizes and times that Draw leaves alone, by a stream of its own.
   void DrawSmallBudgets(uint64_t seed);
+  // Has links drop large messages in some runs, by a stream of its own.
+  void DrawSizeLimits(uint64_t seed);
 };
 
 }  // namespace flotilla::simulation

@@ -31,6 +31,7 @@ void InspectingRunner::Inspect() {
     }
     if (status.metadata.replica.has_value()) InspectReplica(node, *status.metadata.replica);
   }
+  for (const auto& check : checks_) check();
 }
 
 void InspectingRunner::InspectReplica(NodeIndex node, const node::ReplicaStatus& replica) {

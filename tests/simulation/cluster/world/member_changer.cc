@@ -50,8 +50,22 @@ void MemberChanger::ChangeSomeDuty() {
     const auto wanted = node.node == chosen ? duty : sharding::NodeDuty::kServe;
     if (node.duty == wanted) continue;
     leader->SetNodeDuty(node.node, wanted, [this](const absl::Status& status) {
-      if (status.ok()) run_.record.Mark("cluster.duty_changed");
+      if (!status.ok()) return;
+      run_.record.Mark("cluster.duty_changed");
+      run_.After({}, [this] { AskDeposedLeaders(); });
     });
+  }
+}
+
+// A node that still takes itself for the metadata leader must not confirm an outdated duty.
+void MemberChanger::AskDeposedLeaders() {
+  for (NodeIndex index = 0; index < run_.host->size(); ++index) {
+    node::Node* const deposed = run_.host->node(index);
+    if (deposed == nullptr || deposed == shards_.MetadataLeader() || !deposed->Operations().ok())
+      continue;
+    run_.record.Mark("cluster.deposed_leader_asked");
+    for (const sharding::NodeRecord& node : deposed->Status().metadata.nodes)
+      deposed->SetNodeDuty(node.node, node.duty, [](const absl::Status&) {});
   }
 }
 

@@ -26,6 +26,7 @@ class MemberChanger {
   void ChangeSomeDuty();
 
  private:
+  void AskDeposedLeaders();
   void ChangeMembership(node::Node& leader, const node::ReplicaStatus& replica);
   void RetireWhoLeft(const std::vector<sharding::NodeRecord>& nodes);
 

@@ -94,7 +94,7 @@ Duration PromptnessJudge::SpareWrites() const {
 
 void PromptnessJudge::LookForMajorities(size_t change) {
   if (change != changes_.size() || promptness_ended_ != Duration::zero()) return;
-  if (run_.world.now() >= DisksHealed() && HaveMajorities()) {
+  if (run_.world.now() >= std::max(DisksHealed(), supervisor_.noticed_at()) && HaveMajorities()) {
     changes_.back().majorities = run_.world.now();
   } else {
     run_.After(milliseconds(20), [this, change] { LookForMajorities(change); });

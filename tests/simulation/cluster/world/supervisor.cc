@@ -3,12 +3,16 @@
 #include <algorithm>
 #include <chrono>
 #include <cstdint>
+#include <string>
 
 namespace flotilla::simulation {
 
 namespace {
 
 using std::chrono::milliseconds;
+
+// The transport waits for ten seconds, and the node for one more.
+constexpr Duration kStallNoticedAfter = std::chrono::seconds(13);
 
 }  // namespace
 
@@ -46,6 +50,14 @@ void Supervisor::StartAgainInCore(NodeIndex node) {
 
 void Supervisor::CutOff(NodeIndex node) {
   const uint64_t fate = run_.random.Below(3);
+  // A machine alone in the core could not tell on which side the fault is.
+  if (Random random = run_.world.Stream("cut off", node); core_.size() > 1 && random.Chance(1, 3)) {
+    run_.record.Mark("cluster.size_limit_stays");
+    run_.record.Trace("large messages are dropped around node " + std::to_string(node));
+    run_.nemesis->LimitSizes(node, core_, /*are_busy=*/true, random);
+    noticed_at_ = run_.world.now() + kStallNoticedAfter;
+    return StartSoon(node);
+  }
   if (fate == 0) run_.nemesis->Crash(node, true);
   for (const NodeIndex peer : core_) {
     run_.network.Block(peer, node, true);

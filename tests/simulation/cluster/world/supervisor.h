@@ -34,8 +34,11 @@ class Supervisor {
   void StartSoon(NodeIndex node);
   // In the liveness phase, restarts a machine of the core shortly after its process ended.
   void StartAgainInCore(NodeIndex node);
-  // Separates the machine from the core for good. The core may still hear it if it runs.
+  // Separates the machine from the core for good. If it runs, the core may still hear it, or even
+  // exchange all small messages with it.
   void CutOff(NodeIndex node);
+  // The time by which the core should have noticed all that CutOff has done.
+  Duration noticed_at() const { return noticed_at_; }
 
  private:
   ClusterRun& run_;
@@ -45,6 +48,7 @@ class Supervisor {
   std::set<NodeIndex> retired_;
   // These machines were lost in the safety phase and stay off for the rest of the run.
   std::set<NodeIndex> lost_;
+  Duration noticed_at_{};
 };
 
 }  // namespace flotilla::simulation

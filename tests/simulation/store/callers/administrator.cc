@@ -187,7 +187,7 @@ void Administrator::Send(v1::ChangeAccessRequest request) {
 void Administrator::Try(const std::string& caller, const v1::ChangeAccessRequest& request,
                         int tries_left) {
   const auto node = static_cast<NodeIndex>(random_.Below(run_.host->size()));
-  if (tries_left == 0 || run_.host->node(node) == nullptr) return;
+  if (tries_left == 0 || context_.ports.ServerAt(node) == nullptr) return;
   // A caller may also lose patience, or its connection, while the first try still runs.
   const bool is_impatient = random_.Chance(1, 8);
   const auto retry = [this, caller, request, tries_left] {
@@ -203,7 +203,7 @@ void Administrator::Try(const std::string& caller, const v1::ChangeAccessRequest
                      life = run_.host->machine(node).life()](
                         const grpc::Status& answer, const std::vector<std::string>& responses) {
     const bool has_died =
-        run_.host->node(node) == nullptr || run_.host->machine(node).life() != life;
+        context_.ports.ServerAt(node) == nullptr || run_.host->machine(node).life() != life;
     const absl::Status status(has_died && !answer.ok()
                                   ? absl::StatusCode::kUnknown
                                   : static_cast<absl::StatusCode>(answer.error_code()),

@@ -18,7 +18,8 @@ namespace flotilla::simulation::store {
 
 namespace {
 
-// In a healed cluster. It covers a lost request, and the retries of the pop.
+// In a settled cluster, whenever the client began to wait. It covers a lost request, and the
+// retries of the pop.
 constexpr Duration kWakeUpMax = std::chrono::seconds(10);
 
 Step CommandStep(const Words& words, const std::string& reply, bool resp3) {
@@ -66,7 +67,7 @@ class QueueRound {
     Words words{};
     std::vector<std::string> keys{};
     std::vector<Words> for_each_key{};
-    Duration excused_until{};  // when its keys were last empty, or faults were possible
+    Duration excused_until{};  // when its keys were last empty, or the cluster was unsettled
   };
 
   // `then` gets null if the login fails.
@@ -233,7 +234,7 @@ class QueueRound {
     for (Consumer& one : consumers_) {
       if (one.request == nullptr) continue;
       const bool is_due = std::ranges::any_of(one.keys, has_elements);
-      if (!is_due || run_.safety_phase || began_under_faults_) one.excused_until = now;
+      if (!is_due || !context_.is_settled) one.excused_until = now;
       if (now - one.excused_until > kWakeUpMax)
         return run_.record.Fail("liveness: lost wake-up of " + DescribeCommands({one.words}));
       const bool may_hang_up =
@@ -264,8 +265,6 @@ class QueueRound {
   const kv::ValueType type_ =
       random_.Pick<kv::ValueType>({kv::ValueType::kList, kv::ValueType::kList,
                                    kv::ValueType::kSortedSet, kv::ValueType::kStream});
-  // Such a round must only end, because the cluster may take long to heal.
-  const bool began_under_faults_ = run_.safety_phase;
   const bool races_ = random_.Chance(1, 2);
   bool is_race_due_ = false;
   Duration fastest_write_ = std::chrono::milliseconds(50);

@@ -68,7 +68,7 @@ void Caller::FillHeader(v1::RequestHeader& header) const {
 NodeIndex Caller::AnyNode() const {
   const ClusterHost& host = *context.run.host;
   auto node = static_cast<NodeIndex>(random.Below(host.size()));
-  for (NodeIndex left = host.size(); left > 0 && host.node(node) == nullptr; --left)
+  for (NodeIndex left = host.size(); left > 0 && context.ports.ServerAt(node) == nullptr; --left)
     node = (node + 1) % host.size();
   return node;
 }

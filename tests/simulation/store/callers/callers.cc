@@ -120,16 +120,18 @@ void Callers::WriteEverySlot() {
   CallNative(*caller, PutInEverySlot(context_), "", [caller](bool, const auto&) {});
 }
 
-void Callers::DemandProgress() {
+void Callers::DemandProgress(const std::vector<NodeIndex>& nodes) {
   // The earlier leases may have lost their users.
   if (context_.options.Has(Feature::kUsers)) leases_.Forget();
   std::vector<Demand> demands;
   for (const Action& action : actions_) {
-    for (NodeIndex node = 0; node < context_.run.host->size(); ++node)
-      demands.push_back({&action, node});
+    for (const NodeIndex node : nodes) demands.push_back({&action, node});
   }
   random_.Shuffle(demands);
   demands_.emplace(demands.begin(), demands.end());
+  for (Actor& actor : actors_) {
+    if (actor.has_stopped) Act(actor);
+  }
 }
 
 std::string Callers::WhatIsOwed() {

@@ -1,5 +1,5 @@
-// Callers perform random actions while there are faults. In the healed cluster, every kind of
-// action must then be served through every node.
+// Callers perform random actions while there are faults. Every kind of action must then be
+// served through every node that is healed.
 #ifndef FLOTILLA_TESTS_SIMULATION_STORE_CALLERS_CALLERS_H_
 #define FLOTILLA_TESTS_SIMULATION_STORE_CALLERS_CALLERS_H_
 
@@ -24,8 +24,8 @@ class Callers {
   void RestUntil(Duration time) { rest_until_ = time; }
   // Until then, the callers perform only actions of this feature, and pause only after a failure.
   void UseOnly(Feature feature, Duration until);
-  // The callers stop once they have been served everything.
-  void DemandProgress();
+  // The callers stop once these nodes have served them everything.
+  void DemandProgress(const std::vector<NodeIndex>& nodes);
   // Names an action that is still to be served, or says that a request is unanswered.
   std::string WhatIsOwed();
   // Gives a key in each slot the longest TTL. Most others are overwritten before they expire.

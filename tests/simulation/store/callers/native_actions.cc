@@ -216,6 +216,38 @@ void TransactOnCommonKeys(Caller& caller) {
   Perform(caller, operation);
 }
 
+// Each transaction requires the value that the one before has written, and writes in another slot.
+// It follows at once, through any node, so it meets the locks that its predecessors still hold.
+void ContinueChain(Caller& caller, const v1::PutRequest& last, int links, int links_max) {
+  v1::PipelineOperation operation;
+  v1::TxnRequest& txn = *operation.mutable_txn();
+  if (!last.key().empty()) {
+    txn.add_conditions()->set_key(last.key());
+    txn.mutable_conditions(0)->set_value(last.value());
+    txn.add_then()->mutable_delete_()->set_key(last.key());
+  }
+  const auto& slots = caller.context.options.slots;
+  CommandDraws draws(caller.context, slots[static_cast<size_t>(links) % slots.size()], false);
+  v1::PutRequest next;
+  next.set_key(draws.AnyKey());
+  next.set_value(draws.Value());
+  auto& put = *txn.add_then()->mutable_put();
+  put.set_key(next.key());
+  put.set_value(next.value());
+  CallNative(caller, operation, "", [=, &caller](bool is_served, const v1::PipelineResult& result) {
+    if (links == 16) caller.context.run.record.Mark("txn.long_chain");
+    if (!is_served || links + 1 == links_max) return caller.done(is_served);
+    caller.endpoint.node = caller.AnyNode();
+    // If another caller has changed the key, the chain begins anew.
+    ContinueChain(caller, result.txn().succeeded() ? next : v1::PutRequest(), links + 1, links_max);
+  });
+}
+
+void TransactInChain(Caller& caller) {
+  const uint64_t links_max = caller.random.Between(2, caller.context.run.safety_phase ? 64 : 6);
+  ContinueChain(caller, {}, 0, static_cast<int>(links_max));
+}
+
 void UseRedisOverGrpc(Caller& caller) {
   CommandDraws draws = caller.DrawInSlot();
   const std::vector<Words> commands = draws.Commands();
@@ -368,6 +400,7 @@ std::vector<Action> NativeActions() {
       {"transaction in a slot", kKeys, 12, TransactInSlot},
       {"transaction across slots", kTransactions, 30, TransactAcrossSlots},
       {"transactions on the same keys", kTransactions, 2, Concurrently(TransactOnCommonKeys)},
+      {"chain of transactions", kTransactions, 1, TransactInChain},
       {"Redis commands over gRPC", kRedis, 5, UseRedisOverGrpc},
       {"session", kUsers, 8, ManageSession},
   };

@@ -125,7 +125,7 @@ void RedisClient::TakeReplies() {
 
 std::shared_ptr<RedisClient> Ports::Connect(const Endpoint& to, bool resp3) {
   auto client = std::make_shared<RedisClient>(run_, resp3);
-  if (SimServer* const server = run_.host->server(to.node)) {
+  if (SimServer* const server = ServerAt(to.node)) {
     const std::weak_ptr<RedisClient> weak = client;
     const auto on_bytes = [weak](const std::string& bytes) {
       if (const auto self = weak.lock()) {
@@ -145,6 +145,13 @@ std::shared_ptr<RedisClient> Ports::Connect(const Endpoint& to, bool resp3) {
   return client;
 }
 
+void Ports::Avoid(std::set<NodeIndex> nodes) {
+  avoided_ = std::move(nodes);
+  for (const NodeIndex node : avoided_) {
+    if (SimServer* const server = run_.host->server(node)) server->LoseClients();
+  }
+}
+
 Duration Ports::DrawDelay() {
   const bool is_long = run_.safety_phase && random_.Chance(1, 100);
   return random_.Exponential(std::chrono::microseconds(is_long ? 300'000 : 200));
@@ -152,7 +159,7 @@ Duration Ports::DrawDelay() {
 
 std::shared_ptr<SimCall> Ports::Open(const Endpoint& to, const std::string& method,
                                      SimCall::Events events) {
-  SimServer* const server = run_.host->server(to.node);
+  SimServer* const server = ServerAt(to.node);
   if (server == nullptr) {
     run_.After({}, [end = events.on_end] {
       end({grpc::StatusCode::UNAVAILABLE, "the node is down"});
@@ -188,7 +195,7 @@ std::shared_ptr<SimExchange> Ports::Http(const Endpoint& to, const std::string& 
                                          const std::string& body, const HttpDone& done,
                                          std::function<void(std::string)> on_part) {
   if (!to.login.user.empty()) headers["Authorization"] = AuthorizationOf(to.login);
-  if (SimServer* const server = run_.host->server(to.node))
+  if (SimServer* const server = ServerAt(to.node))
     return server->Http(method, target, headers, body, done, std::move(on_part));
   run_.After({}, [done] { done(0, {}, ""); });
   return nullptr;

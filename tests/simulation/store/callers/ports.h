@@ -7,6 +7,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <tuple>
 #include <vector>
@@ -78,6 +79,14 @@ class Ports {
   // The run outlives the ports.
   explicit Ports(ClusterRun& run) : run_(run), random_(run.world.Stream("ports")) {}
 
+  // Callers give up their requests to these nodes, and no longer reach them.
+  void Avoid(std::set<NodeIndex> nodes);
+  const std::set<NodeIndex>& avoided() const { return avoided_; }
+  // Returns null if the node is down or avoided.
+  SimServer* ServerAt(NodeIndex node) const {
+    return avoided_.contains(node) ? nullptr : run_.host->server(node);
+  }
+
   // Sends a unary call, or uses the Pipeline that all callers with this endpoint share. The request
   // and its answer are delayed, at times for long.
   void Send(const Endpoint& to, const v1::PipelineOperation& operation, OnResult done);
@@ -110,6 +119,7 @@ class Ports {
   Random random_;
   std::map<std::tuple<NodeIndex, std::string, std::string>, Pipeline> pipelines_;
   uint64_t operations_ = 0;
+  std::set<NodeIndex> avoided_;
 };
 
 // One mark for each operation, gRPC method and Redis command of the server, which the ports set

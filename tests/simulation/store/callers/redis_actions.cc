@@ -18,6 +18,7 @@
 #include "flotilla/v1/kv.pb.h"
 #include "server/core/lua/sha1.h"
 #include "tests/simulation/store/callers/caller.h"
+#include "tests/simulation/store/callers/nested_commands.h"
 #include "tests/simulation/store/model/resp_text.h"
 
 namespace flotilla::simulation::store {
@@ -25,15 +26,6 @@ namespace flotilla::simulation::store {
 namespace {
 
 using Replies = RedisClient::Replies;
-
-// Each command in the arguments follows the number of its words.
-constexpr char kRunCommands[] = R"(
-  local replies, at = {}, 1
-  while ARGV[at] do
-    replies[#replies + 1] = redis.pcall(unpack(ARGV, at + 1, at + ARGV[at]))
-    at = at + 1 + ARGV[at]
-  end
-  return replies)";
 
 std::set<std::string> KeysOfAll(const std::vector<Words>& commands, bool only_written) {
   std::set<std::string> keys;
@@ -58,19 +50,6 @@ bool RunsLikeScript(const Words& words) {
   static const std::set<std::string> kDivided = {"del",  "exists", "mget",
                                                  "mset", "touch",  "unlink"};
   return !kDivided.contains(words[0]) && SpansSlots(KeysOfCommand(words));
-}
-
-// `replies` are missing if the caller has none.
-Step RunCommands(std::vector<Words> commands, std::optional<Replies> replies,
-                 RedisDialect dialect) {
-  return [commands = std::move(commands), replies = std::move(replies), dialect](StepRun& run) {
-    run.Expect(!replies.has_value() || replies->size() == commands.size());
-    for (size_t i = 0; i < commands.size() && run.is_possible(); ++i) {
-      // A reply for which the node has no memory is replaced by an error.
-      const bool is_seen = replies.has_value() && EndingOfReply((*replies)[i]) == Ending::kServed;
-      RunRedisCommand(run, commands[i], is_seen ? std::string_view((*replies)[i]) : "", dialect);
-    }
-  };
 }
 
 Step OrNothing(Step step) {
@@ -230,6 +209,11 @@ class RedisTransaction : public std::enable_shared_from_this<RedisTransaction> {
   RedisTransaction(Caller& caller, RedisClient& client, std::vector<Words> commands)
       : caller_(caller), client_(client), commands_(std::move(commands)) {}
 
+  // An undeclared key needs a permission only if a command gets as far as using it.
+  void WrapInScripts() {
+    nested_ = {commands_, !caller_.context.options.Has(Feature::kUsers), caller_.random};
+  }
+
   void Watch(std::vector<std::string> keys) {
     if (keys.empty()) return Begin();
     const RequestPtr request = caller_.Begin("watch " + keys.back());
@@ -272,13 +256,13 @@ class RedisTransaction : public std::enable_shared_from_this<RedisTransaction> {
   }
 
   void Exec() {
-    std::vector<Words> sent = commands_;
+    std::vector<Words> sent = nested_.ToSend();
     // Nothing may run after DISCARD, or beside a command that cannot be queued.
     const uint64_t ending = caller_.random.Below(30);
     if (ending == 1) sent.push_back({"ttl", "1", "2"});
     sent.push_back({ending == 0 ? "discard" : "exec"});
     const RequestPtr request = caller_.Begin("multi; " + DescribeCommands(sent));
-    for (const Words& words : commands_) request->Uses(words);
+    nested_.DeclareUses(*request);
     request->access().may_need = request->access().needs;
     for (const std::string& key : KeysOfAll(commands_, false)) request->MayRead(key);
     for (const auto& [key, positions] : watched_) request->MayRead(key);
@@ -290,7 +274,7 @@ class RedisTransaction : public std::enable_shared_from_this<RedisTransaction> {
       const bool is_too_large = ReadsTooMuch() && absl::StrContains(reply, "too much data");
       if (is_too_large) caller_.context.run.record.Mark("redis.reply_too_large");
       const bool is_discarded =
-          ending < 2 || is_too_large ||
+          ending < 2 || is_too_large || absl::StrContains(reply, "SCRIPT KILL") ||
           (reply.starts_with("-EXECABORT") && std::ranges::any_of(replies, is_refused));
       const bool is_nil = reply == (client_.resp3() ? "_\r\n" : "*-1\r\n");
       if (is_nil) request->access().needs.clear();
@@ -309,8 +293,8 @@ class RedisTransaction : public std::enable_shared_from_this<RedisTransaction> {
   }
 
   void Record(Request& request, const std::optional<Replies>& replies, bool is_nil) const {
-    const Step step = [commands = RunCommands(commands_, replies, {client_.resp3()}),
-                       watched = watched_, has_failed = has_failed_watch_, is_nil,
+    const Step step = [commands = nested_.Run(replies, client_.resp3()), watched = watched_,
+                       has_failed = has_failed_watch_, is_nil,
                        sampled = ReadsTooMuch() ? commands_[0][1] : ""](StepRun& run) {
       if (!sampled.empty()) {
         const ModelKey* const key = run.Find(sampled);
@@ -333,17 +317,25 @@ class RedisTransaction : public std::enable_shared_from_this<RedisTransaction> {
     };
     std::set<sharding::Slot> watched_slots;
     for (const auto& [key, positions] : watched_) watched_slots.insert(sharding::SlotOf(key));
-    NoteHowCommandsRun(request.AddAtomic(step, KeysOfAll(commands_, true), watched_slots),
-                       commands_);
+    Chain& chain = request.AddAtomic(step, KeysOfAll(commands_, true), watched_slots);
+    NoteHowCommandsRun(chain, commands_);
+    if (!nested_.has_script()) return;
+    if (replies.has_value() && !is_nil) caller_.context.run.record.Mark("redis.script_in_multi");
+    std::set<std::string> named = nested_.NamedKeys();
+    for (const auto& [key, positions] : watched_) named.insert(key);
+    chain.context.runs_on_copies = true;
+    chain.batch = BatchOfScript(caller_.endpoint.node, named);
   }
 
   Caller& caller_;
   RedisClient& client_;
   const std::vector<Words> commands_;
+  NestedCommands nested_{commands_};
   Watched watched_;
   bool has_failed_watch_ = false;
 };
 
+template <bool HasScripts>
 void SendTransaction(Caller& caller, RedisClient& client) {
   CommandDraws draws = caller.DrawAtomic();
   std::vector<Words> commands = draws.Commands(true);
@@ -353,7 +345,9 @@ void SendTransaction(Caller& caller, RedisClient& client) {
   if (caller.random.Chance(1, 8)) commands.insert(commands.begin(), {"echo", "1"});
   std::vector<std::string> watched(caller.random.Chance(1, 2) ? 0 : caller.random.Between(1, 3));
   for (std::string& key : watched) key = draws.AnyKey();
-  std::make_shared<RedisTransaction>(caller, client, commands)->Watch(watched);
+  const auto transaction = std::make_shared<RedisTransaction>(caller, client, commands);
+  if (HasScripts) transaction->WrapInScripts();
+  transaction->Watch(watched);
 }
 
 // If the first key is a hash, no shard may commit, even if that of the hash only reads.
@@ -390,10 +384,7 @@ Words ArgumentsOfScript(const std::vector<Words>& commands, const Branch& branch
     arguments = ArgumentsOfScript(branch.commands, {});
     arguments.insert(arguments.begin(), {branch.key, std::to_string(arguments.size())});
   }
-  for (const Words& words : commands) {
-    arguments.push_back(std::to_string(words.size()));
-    arguments.insert(arguments.end(), words.begin(), words.end());
-  }
+  AppendAsArguments(commands, arguments);
   return arguments;
 }
 
@@ -407,15 +398,6 @@ void NoteUndeclaredKeys(Request& request, const std::vector<Words>& all, const B
     if (words[0] == "mget" || words.size() == 2) request.Uses(Request::kReads, words[1]);
     if (words[0] == "set" && words.size() == 3) request.Uses(Request::kReadsAndWrites, words[1]);
   }
-}
-
-// Scripts share a commit if they declare the same slots. Across slots, the number is AddAtomic's.
-uint64_t BatchOfScript(NodeIndex node, const std::set<std::string>& declared) {
-  std::set<sharding::Slot> slots;
-  for (const std::string& key : declared) slots.insert(sharding::SlotOf(key));
-  uint64_t batch = slots.size() > 1 ? 0 : (uint64_t{node} + 1) << 16;
-  for (const sharding::Slot slot : slots) batch = Random(batch + slot.value).Next();
-  return batch;
 }
 
 // A script that fails at its end keeps its writes.
@@ -577,7 +559,8 @@ std::vector<Action> RedisActions() {
       {"pipeline with a job", kCollections, 4, WithRedis(StoreAndEnqueue)},
       {"pipeline on the cluster port", kRedis, 4, SendToClusterPort},
       {"command across slots", kRedis, 6, WithRedis(SendAcrossSlots)},
-      {"MULTI", kRedis, 20, WithRedis(SendTransaction)},
+      {"MULTI", kRedis, 20, WithRedis(SendTransaction<false>)},
+      {"MULTI with scripts", kScripts, 8, WithRedis(SendTransaction<true>)},
       {"MULTI with too large a reply", kCollections, 2, WithRedis(ReadTooMuchAndWrite)},
       {"MULTIs on the same keys", kRedis, 1, Concurrently(WithRedis(SendOnCommonKeys<false>))},
       {"scripts on the same keys", kScripts, 1, Concurrently(WithRedis(SendOnCommonKeys<true>))},

@@ -39,6 +39,8 @@ struct CallerContext {
   uint64_t requests = 0;
   uint64_t served = 0;
   uint64_t unanswered = 0;
+  // The nodes that callers reach have a majority of every shard, and have caught up.
+  bool is_settled = false;
   bool has_concurrent_action = false;  // see Concurrently
   bool uses_queue_keys = false;        // see QueueKeyBeside
 };
