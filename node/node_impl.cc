@@ -250,6 +250,7 @@ void NodeImpl::Tick() {
   }
   ReportProgress();
   transport_.Tick();
+  AdoptAvoidedPeers();
   broadcaster_.Tick(options_.tick);
   for (const auto& [peer, address] : peers_->addresses()) transport_.Seek(peer);
   for (const auto& [peer, record] : reporter_->nodes()) transport_.Seek(peer);
@@ -413,6 +414,8 @@ NodeStatus NodeImpl::Status() const {
   status.detail = detail_.empty() ? join_->Describe() : detail_;
   for (const auto& [node, address] : peers_->addresses()) status.peers.push_back(address);
   status.connected.assign(transport_.connected().begin(), transport_.connected().end());
+  status.stalled = transport_.Stalled();
+  status.relayed = transport_.Relayed();
   status.metadata = metadata_->Status();
   const auto list = [&status](ReplicaStatus replica) {
     if (replica.shard == kv::kMetadataShard) {
@@ -445,7 +448,9 @@ NodeImpl::LeaderCount NodeImpl::CountLeaders() const {
   LeaderCount count;
   for (const auto& [shard, replica] : replicas_->running()) {
     if (replica->HasFailed()) continue;
-    if (replica->HasLeader()) {
+    const std::set<NodeId>& avoided = state_.avoided_peers;
+    if (replica->HasLeader() &&
+        (avoided.empty() || !avoided.contains(replica->CurrentRoute().leader))) {
       ++count.led;
     } else if (replica->HasState()) {
       ++count.leaderless;

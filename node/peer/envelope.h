@@ -27,6 +27,7 @@
 #include "node/peer/repair_messages.h"
 #include "node/peer/scrub_messages.h"
 #include "node/peer/shard_order.h"
+#include "node/peer/stalled_links.h"
 #include "raft/messages.h"
 #include "raft/types.h"
 
@@ -217,7 +218,7 @@ using PeerItem =
                  MembershipAnswer, SplitPreparationRequest, SplitPreparationAnswer, MetadataReport,
                  MetadataUpdate, ShardOrder, DigestReport, ScrubVerdict, ClockQuestion, ClockAnswer,
                  DiskReport, WriteLimit, Broadcast, BroadcastAnswer, ProgressReport, HistoryReport,
-                 CopyRequest, EntryRequest, EntryAnswer>;
+                 CopyRequest, EntryRequest, EntryAnswer, LinkCheck>;
 
 // Collects items, and packs heartbeats and their replies, of which there is one per group,
 // together.
