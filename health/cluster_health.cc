@@ -177,6 +177,18 @@ class HealthCheck {
     return replica.state != "silent" || FollowsLeader(replica.node_id, shard);
   }
 
+  // A damaged replica goes on voting while it is repaired, and then answers its leader.
+  bool VotesDuringRepair(const ShardReplica& replica, const ShardStatus& shard) const {
+    const NodeStatus* const leader = AnswerOf(shard.leader_node_id);
+    if (replica.state != "failed" || leader == nullptr) return false;
+    for (const ReplicaStatus& led : health::AllReplicasOf(*leader)) {
+      if (led.shard_id != shard.shard_id) continue;
+      const auto member = std::ranges::find(led.members, replica.node_id, &MemberProgress::node_id);
+      return member != led.members.end() && member->active;
+    }
+    return false;
+  }
+
   bool HasFullDisk(uint64_t node) const {
     const NodeStatus* const answer = AnswerOf(node);
     return answer != nullptr && answer->disk_full;
@@ -185,6 +197,7 @@ class HealthCheck {
   void ExamineShard(const ShardStatus& shard) {
     uint64_t voters = 0;
     uint64_t live = 0;
+    uint64_t in_repair = 0;
     // A voter on a full disk refuses snapshots, so it may be unable to stand in for another.
     std::set<uint64_t> with_room;
     for (const ShardReplica& replica : shard.replicas) {
@@ -194,23 +207,25 @@ class HealthCheck {
         ++live;
         if (!HasFullDisk(replica.node_id)) with_room.insert(replica.node_id);
       }
+      if (VotesDuringRepair(replica, shard)) ++in_repair;
       ExamineVoter(replica, shard);
     }
     const uint64_t majority = voters / 2 + 1;
+    const bool has_majority = live + in_repair >= majority;
     // The node that fails next may be the relay between two others.
     const uint64_t reliable = links_.CountLinked(with_room);
     Tolerate(reliable >= majority ? reliable - majority : 0);
     // A cluster keeps serving while its metadata shard is down.
-    const bool serves = live >= majority && shard.leader_node_id != 0;
+    const bool serves = has_majority && shard.leader_node_id != 0;
     if (!serves && shard.shard_id != 0) unavailable_ = true;
-    remedies_[shard.shard_id] = RemedyForFailure(shard, /*has_majority=*/live >= majority);
+    remedies_[shard.shard_id] = RemedyForFailure(shard, has_majority);
     const uint64_t wanted = WantedVoters(shard);
     if (voters > 0 && voters < wanted) under_replicated_.push_back(shard.shard_id);
     const std::string of_voters = std::to_string(live) + " of " + CountOf(voters, "voter") + " up";
     if (voters == 0) {
       AddOfShard(shard.shard_id, "shard_without_quorum", 0,
                  "no majority, and no replica that answers knows the voters");
-    } else if (live < majority) {
+    } else if (!has_majority) {
       AddOfShard(shard.shard_id, "shard_without_quorum", 0, "no majority, " + of_voters);
     } else if (shard.leader_node_id == 0) {
       AddOfShard(shard.shard_id, "shard_without_leader", 0, "no leader answers, " + of_voters);
