@@ -14,6 +14,7 @@
 #include "tests/simulation/cluster/promptness.h"
 #include "tests/simulation/cluster/world/log_audit.h"
 #include "tests/simulation/cluster/world/removal_check.h"
+#include "tests/simulation/cluster/world/replica_facts.h"
 #include "tests/simulation/faults/fault_chain.h"
 #include "tests/simulation/faults/nemesis.h"
 #include "tests/simulation/history/history_checks.h"
@@ -241,11 +242,29 @@ void ClusterWorld::EachTime(Duration interval, std::function<void()> act) {
   });
 }
 
-// The cluster may halt after more damage than it can bear, but its answers must stay correct.
+// A shard may halt only if its replicas name a loss that it cannot bear. Its answers must stay
+// correct even then.
 void ClusterWorld::AwaitHaltOrRecovery() {
   if (run_.record.failed()) return;
   clients_.StopClients();
   runner_.RunUntil(run_.world.now() + seconds(30));
+  const Duration end = run_.world.now() + run_.options.liveness_limit;
+  for (const ShardId group : shards_.Groups()) {
+    const auto has_ended = [&] {
+      std::vector<node::ReplicaStatus> replicas;
+      for (const NodeIndex node : supervisor_.core()) {
+        if (auto replica = run_.host->ReplicaOf(node, group)) replicas.push_back(*replica);
+      }
+      return MayStayDown(replicas) || std::ranges::any_of(replicas, [](const auto& replica) {
+               return replica.raft.role == raft::Role::kLeader;
+             });
+    };
+    while (!run_.record.failed() && !has_ended()) {
+      if (run_.world.now() >= end)
+        run_.record.Fail("liveness: shard " + ToString(group) + " halts, and names no loss");
+      runner_.RunUntil(run_.world.now() + milliseconds(100));
+    }
+  }
   run_.record.Mark("atlas.beyond");
   run_.record.Mark(convergence_.WhatMembersLack().empty() ? "atlas.beyond_recovered"
                                                           : "atlas.beyond_halted");

@@ -278,24 +278,14 @@ std::string RepairWorld::WhatHasFailed() const {
 // Whether no member has sound tables, or the logs do not reach back to them. The spared machine may
 // have lagged, or its replica may have moved to a machine with damage.
 bool RepairWorld::IsBeyondRepair(ShardId shard) const {
-  LogIndex reach;
-  std::vector<raft::RaftStatus> damaged;
+  std::vector<node::ReplicaStatus> replicas;
   for (NodeIndex node = 0; node < run_.host->size(); ++node) {
     const std::optional<node::ReplicaStatus> replica = run_.host->ReplicaOf(node, shard);
     if (!replica.has_value()) continue;
-    if (replica->failed && (node == spared_ || replica->raft.last_index.is_none())) return false;
-    if (replica->failed) {
-      damaged.push_back(replica->raft);
-    } else {
-      reach = std::max(reach, replica->raft.commit);
-    }
+    if (replica->failed && (node == spared_ || !replica->still_votes)) return false;
+    replicas.push_back(*replica);
   }
-  std::ranges::sort(damaged, {}, &raft::RaftStatus::first_index);
-  for (const raft::RaftStatus& log : damaged) {
-    if (log.first_index > reach.next()) return true;
-    reach = std::max(reach, log.commit);
-  }
-  return false;
+  return LacksSoundTables(replicas);
 }
 
 std::string RepairWorld::WhatKeyIsMissing() {

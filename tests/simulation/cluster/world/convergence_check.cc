@@ -20,21 +20,6 @@ namespace {
 using std::chrono::milliseconds;
 using std::chrono::seconds;
 
-// The healing restarts the nodes whose replicas a disk error has stopped. But an error in a
-// compaction shows only at the next write, and a shard without a leader cannot replace the replica.
-void RestartAfterLateDiskErrors(ClusterHost& host) {
-  const auto needs_restart = [&host](const node::ReplicaStatus& replica) {
-    return replica.failure.ends_with("simulated I/O error") &&
-           !host.LeaderOf(replica.shard).has_value();
-  };
-  for (NodeIndex node = 0; node < host.size(); ++node) {
-    if (host.node(node) == nullptr || host.IsStopping(node)) continue;
-    node::NodeStatus status = host.node(node)->Status();
-    if (status.metadata.replica.has_value()) status.replicas.push_back(*status.metadata.replica);
-    if (std::ranges::any_of(status.replicas, needs_restart)) host.StopInOrder(node, seconds(1));
-  }
-}
-
 }  // namespace
 
 bool ConvergenceCheck::AwaitConvergence() {
@@ -50,8 +35,6 @@ bool ConvergenceCheck::AwaitConvergence() {
                        missing);
       break;
     }
-    if (run_.options.real_leveldb && run_.world.now() >= end - run_.options.liveness_limit / 2)
-      RestartAfterLateDiskErrors(*run_.host);
     runner_.RunUntil(run_.world.now() + milliseconds(100));
   }
   return !run_.record.failed();

@@ -17,6 +17,11 @@ bool HasFailedReplica(const ClusterHost& host, NodeIndex node, const std::vector
 
 // Returns whether an injected engine fault explains the failure of a replica.
 bool IsEngineFault(const std::string& failure);
+// Takes the replicas of one shard. Returns whether none has sound tables, or the damaged ones have
+// compacted entries that the sound ones lack.
+bool LacksSoundTables(const std::vector<node::ReplicaStatus>& replicas);
+// Returns whether they report a loss that only an operator can deal with (decision 56).
+bool MayStayDown(const std::vector<node::ReplicaStatus>& replicas);
 
 }  // namespace flotilla::simulation
 
