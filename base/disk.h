@@ -8,7 +8,7 @@
 // retried.
 //
 // Errors: kNotFound, kAlreadyExists, kPermissionDenied, kResourceExhausted (disk or quota full,
-// descriptors), kDataLoss (an I/O error of the device), kInvalidArgument, kInternal.
+// inodes, descriptors), kDataLoss (an I/O error of the device), kInvalidArgument, kInternal.
 #ifndef FLOTILLA_BASE_DISK_H_
 #define FLOTILLA_BASE_DISK_H_
 
@@ -93,6 +93,13 @@ class Disk {
   virtual absl::Status CreateDir(const std::string& dir) = 0;
   virtual absl::Status SyncDir(const std::string& dir) = 0;
   virtual absl::StatusOr<uint64_t> FreeBytes(const std::string& dir) = 0;
+  // How many more files can be created. UINT64_MAX if the file system has no such limit.
+  virtual absl::StatusOr<uint64_t> FreeInodes(const std::string& /*dir*/) { return UINT64_MAX; }
+  // Asks a disk with a reserve (storage/disks/reserved_disk.h) to keep so many inodes from other
+  // programs, and so many bytes more than usual.
+  virtual void ResizeReserve(uint64_t /*extra_bytes*/, uint64_t /*inodes*/) {}
+  // The part of FreeBytes that is in the reserve.
+  virtual uint64_t ReservedBytes() { return 0; }
   // kFailedPrecondition when another process holds the lock.
   virtual absl::StatusOr<std::unique_ptr<FileLock>> Lock(const std::string& path) = 0;
 };

@@ -173,9 +173,9 @@ class HealthCheck {
     return replica.state != "silent" || FollowsLeader(replica.node_id, shard);
   }
 
-  bool HasFullDisk(uint64_t node) const {
+  bool RefusesWrites(uint64_t node) const {
     const NodeStatus* const answer = AnswerOf(node);
-    return answer != nullptr && answer->disk_full;
+    return answer != nullptr && (answer->disk_full || !answer->disk_write_error.empty());
   }
 
   void ExamineShard(const ShardStatus& shard) {
@@ -188,7 +188,7 @@ class HealthCheck {
       ++voters;
       if (IsLiveVoter(replica, shard)) {
         ++live;
-        if (!HasFullDisk(replica.node_id)) ++reliable;
+        if (!RefusesWrites(replica.node_id)) ++reliable;
       }
       ExamineVoter(replica, shard);
     }
@@ -421,6 +421,15 @@ class HealthCheck {
     if (status.disk_hung) Add("disk_hung", status.node_id, disk + " is hung: writes do not return");
     if (status.disk_slow) {
       Warn("disk_slow", status.node_id, disk + " is much slower than those of its peers");
+    }
+    if (!status.disk_write_error.empty()) {
+      Add("disk_unwritable", status.node_id,
+          disk + " refuses all writes (" + status.disk_write_error +
+              "); the node stops when its log must write, so repair or remount the file system");
+    }
+    if (status.disk_out_of_inodes) {
+      return Add("disk_full", status.node_id,
+                 disk + " is full: it has run out of inodes; remove other programs' files");
     }
     if (status.disk_full) return Add("disk_full", status.node_id, disk + " is full");
     const NodeResources resources = status.resources.value_or(NodeResources());

@@ -63,6 +63,8 @@ ClusterNode MakeNode(const ListedNode& listed, const Evidence& evidence) {
 
 std::string TroubleOf(const NodeStatus& status) {
   if (status.disk_hung) return "disk hung";
+  if (!status.disk_write_error.empty()) return "disk unwritable";
+  if (status.disk_out_of_inodes) return "out of inodes";
   if (status.disk_full) return "disk full";
   const auto failed =
       std::count_if(status.replicas.begin(), status.replicas.end(),

@@ -172,6 +172,8 @@ NodeStatus DecodeNodeStatus(const v1::GetClusterStatusResponse& response) {
   status.went_back_in_time = response.went_back_in_time();
   status.disk_hung = response.disk_hung();
   status.disk_slow = response.disk_slow();
+  status.disk_out_of_inodes = response.disk_out_of_inodes();
+  status.disk_write_error = response.disk_write_error();
   for (const v1::KeptReplica& kept : response.kept_replicas()) {
     status.kept_replicas.push_back({kept.shard_id(), kept.path(), kept.contradicted()});
   }

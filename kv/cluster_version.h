@@ -46,6 +46,7 @@ inline constexpr uint32_t kVersionWithDatabases = 4;
 inline constexpr uint32_t kVersionWithRequiredReplies = 4;
 inline constexpr uint32_t kVersionWithDigestBounds = 4;
 inline constexpr uint32_t kVersionWithCommandChecks = 5;
+inline constexpr uint32_t kVersionWithSpaceReports = 5;
 inline constexpr uint32_t kVersionWithRememberedPeers = 5;
 inline constexpr uint32_t kVersionWithKeptReplicas = 5;
 

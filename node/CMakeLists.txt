@@ -57,6 +57,7 @@ flotilla_library(node
     replica/members/repairs.cc
     replica/members/replica_membership.cc
     replica/serving/load_meter.cc
+    replica/serving/low_disk_admission.cc
     replica/serving/replica_reads.cc
     replica/serving/replica_requests.cc
     replica/serving/replica_writes.cc
@@ -89,6 +90,7 @@ flotilla_library(node
     state/data_dir.cc
     state/disk_health.cc
     state/disk_probe.cc
+    state/disk_space.cc
     state/reap_pace.cc
     state/outage_watch.cc
     state/peer_file.cc
@@ -141,6 +143,7 @@ flotilla_library(node
     api/retry_policy.h
     api/request_tracer.h
     api/stage_observer.h
+    api/space_limits.h
     api/status.h
     api/transfer_meter.h
     api/upgrade_report.h
@@ -181,6 +184,7 @@ flotilla_library(node
     replica/members/repairs.h
     replica/members/replica_membership.h
     replica/serving/load_meter.h
+    replica/serving/low_disk_admission.h
     replica/serving/replica_reads.h
     replica/serving/replica_requests.h
     replica/serving/replica_writes.h
@@ -219,6 +223,7 @@ flotilla_library(node
     state/data_dir.h
     state/disk_health.h
     state/disk_probe.h
+    state/disk_space.h
     state/history_pace.h
     state/leaving_dirs.h
     state/reap_pace.h

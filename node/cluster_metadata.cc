@@ -88,7 +88,7 @@ MetadataReport ClusterMetadata::MakeReport() const {
   if (context_.node.cluster_version >= kv::kVersionWithDiskReports) {
     report.disk = context_.node.disk_health.status().condition;
     // A copy that is under way may take more, but none is planned that would leave the disk full.
-    report.room_bytes = context_.node.room_for_balancer_bytes;
+    report.room_bytes = context_.space.room_for_balancer();
   } else {
     // Every release keeps leaders and new replicas away from a full disk.
     report.disk_low |= context_.node.disk_health.is_hung();

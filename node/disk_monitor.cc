@@ -2,9 +2,11 @@
 
 #include <algorithm>
 #include <chrono>
+#include <string>
 #include <utility>
 
 #include "base/limit.h"
+#include "base/status_macros.h"
 #include "node/api/errors.h"
 
 namespace flotilla::node {
@@ -23,6 +25,14 @@ void LogDiskCondition(const DiskStatus& disk, Logger& logger) {
   }
 }
 
+absl::StatusOr<SpaceReading> ReadSpace(Disk& disk, const std::string& dir) {
+  SpaceReading reading;
+  FLOTILLA_ASSIGN_OR_RETURN(reading.free_bytes, disk.FreeBytes(dir));
+  FLOTILLA_ASSIGN_OR_RETURN(reading.free_inodes, disk.FreeInodes(dir));
+  reading.reserved_bytes = disk.ReservedBytes();
+  return reading;
+}
+
 }  // namespace
 
 DiskMonitor::DiskMonitor(ReplicaContext& context, HostState& state, const ReplicaTable& replicas,
@@ -33,52 +43,50 @@ DiskMonitor::DiskMonitor(ReplicaContext& context, HostState& state, const Replic
       locator_(locator),
       sequence_(env_.sequences.NewSequence(SequenceSource::Use::kRead, env_.executor)),
       probe_(env_.disk, context.options.data_dir, env_.clock, env_.sequences, env_.executor) {
-  OnSpaceChecked(env_.disk.FreeBytes(context.options.data_dir));
+  OnSpaceChecked(ReadSpace(env_.disk, context.options.data_dir));
+}
+
+SpaceNeeds DiskMonitor::Needs() const {
+  SpaceNeeds needs{.replicas = replicas_.running().size() + replicas_.failed().size(),
+                   .queued_bytes = context_.log.Status().queued_bytes};
+  for (const auto& [shard, replica] : replicas_.running()) replica->trimmer().AddNeeds(needs);
+  return needs;
 }
 
 void DiskMonitor::CheckSpaceWhenDue() {
   FLOTILLA_LIMIT(uint64_t, kTicksBetweenDiskChecks, 10, 1);
-  // In the usual interval, fast writers could use up the whole reserve.
-  const bool is_nearly_low =
-      !state_.disk_low && RoomOnTightDisk(context_.options, state_.free_disk_bytes).has_value();
-  if (state_.ticks % kTicksBetweenDiskChecks != 0 && !is_nearly_low) return;
+  if (state_.ticks % kTicksBetweenDiskChecks == 0) is_renewal_due_ = true;
+  if (!is_renewal_due_ && !context_.space.WantsEarlyCheck()) return;
   if (std::exchange(is_checking_space_, true)) return;
-  auto free_bytes = std::make_shared<absl::StatusOr<uint64_t>>();
-  sequence_->Run([disk = &env_.disk, path = context_.options.data_dir,
-                  free_bytes] { *free_bytes = disk->FreeBytes(path); },
-                 lifetime_.Guard([this, free_bytes] { OnSpaceChecked(std::move(*free_bytes)); }));
+  const SpaceNeeds needs = Needs();
+  auto reading = std::make_shared<absl::StatusOr<SpaceReading>>();
+  sequence_->Run(
+      [&disk = env_.disk, path = context_.options.data_dir, reading,
+       extra_bytes = context_.space.ExtraReserve(needs, env_.clock.Now()),
+       inodes = DiskSpace::InodeReserve(needs)] {
+        disk.ResizeReserve(extra_bytes, inodes);
+        *reading = ReadSpace(disk, path);
+      },
+      lifetime_.Guard([this, reading] { OnSpaceChecked(*reading); }));
 }
 
-void DiskMonitor::OnSpaceChecked(absl::StatusOr<uint64_t> free_bytes) {
+void DiskMonitor::OnSpaceChecked(const absl::StatusOr<SpaceReading>& reading) {
   is_checking_space_ = false;
-  if (!free_bytes.ok()) return;
-  state_.free_disk_bytes = *free_bytes;
-  const uint64_t reserve = context_.options.disk_reserve_bytes;
-  // Rewrites stop at 3/8 of the reserve, because the engines, and so deletes, stop at a quarter.
-  // A check misses what the engines have yet to flush, so it hands out only a part of the room.
-  state_.rewrite_bytes_max = (*free_bytes - std::min(*free_bytes, reserve / 8 * 3)) / 8;
-  context_.pacing.rewritten_bytes = 0;
-  // The log frees nothing until the memtables are flushed. The reserve has room for only so much of
-  // them, because deletes and compactions need the rest.
-  uint64_t unflushed = 0;
-  for (const auto& [shard, replica] : replicas_.running()) {
-    unflushed += replica->trimmer().UnflushedBytes();
+  const bool renews = std::exchange(is_renewal_due_, false);
+  if (!reading.ok()) return;
+  DiskSpace& space = context_.space;
+  const bool was_low = space.is_low();
+  space.OnChecked(*reading, Needs());
+  if (renews || !was_low) space.RenewRoomToRewrite();
+  if (space.is_low() == was_low) return;
+  if (space.lacks_inodes()) {
+    env_.logger.Error("disk_out_of_inodes", {{"free_inodes", reading->free_inodes}});
   }
-  const uint64_t needed = reserve + unflushed - std::min(unflushed, reserve / 4);
-  // Leaderships move when this changes. The margin keeps them from following every compacted file.
-  const uint64_t needed_to_resume = needed + reserve / 8;
-  // New replicas bring writes. The log then keeps two segments even on a full disk, and gives each
-  // at most an eighth of the free space.
-  const uint64_t for_log = 2 * std::min(context_.options.log.segment_bytes, *free_bytes / 8);
-  state_.room_for_balancer_bytes = *free_bytes - std::min(*free_bytes, needed_to_resume + for_log);
-  const bool low = *free_bytes < (state_.disk_low ? needed_to_resume : needed);
-  if (low == state_.disk_low) return;
-  state_.disk_low = low;
-  if (low) {
-    env_.logger.Error("disk_low", {{"free_bytes", *free_bytes},
-                                   {"reserve_bytes", context_.options.disk_reserve_bytes}});
+  if (space.is_low()) {
+    env_.logger.Error("disk_low", {{"free_bytes", reading->free_bytes},
+                                   {"reserve_bytes", context_.options.space.writes}});
   } else {
-    env_.logger.Info("disk_recovered", {{"free_bytes", *free_bytes}});
+    env_.logger.Info("disk_recovered", {{"free_bytes", reading->free_bytes}});
   }
   for (const auto& [shard, replica] : replicas_.running()) context_.host.RequestTurn(shard);
 }
@@ -90,6 +98,15 @@ void DiskMonitor::CheckHealth(const std::vector<std::shared_ptr<Replica>>& repli
   // The log may be on a device of its own.
   timing.waiting =
       std::max(timing.waiting, now - context_.log.Status().writing_since.value_or(now));
+  // A full disk has its own report.
+  if (context_.space.is_low() && timing.is_out_of_space) timing.write_error.clear();
+  if (timing.write_error.empty() != health.status().write_error.empty()) {
+    if (timing.write_error.empty()) {
+      env_.logger.Info("disk_writable");
+    } else {
+      env_.logger.Error("disk_unwritable", {{"error", timing.write_error}});
+    }
+  }
   const DiskCondition before = health.status().condition;
   health.Tick(now, context_.options.tick, timing);
   if (health.status().condition != before) LogDiskCondition(health.status(), env_.logger);

@@ -1,5 +1,5 @@
-// Watches the free space and the speed of the node's disk, keeps both in HostState, and moves work
-// away from a disk that has stalled. NodeImpl owns it and calls it on the node's executor.
+// Watches the free space and the speed of the node's disk, for DiskSpace and DiskHealth, and moves
+// work away from a disk that has stalled. NodeImpl owns it and calls it on the node's executor.
 #ifndef FLOTILLA_NODE_DISK_MONITOR_H_
 #define FLOTILLA_NODE_DISK_MONITOR_H_
 
@@ -27,7 +27,8 @@ class DiskMonitor {
   void CheckHealth(const std::vector<std::shared_ptr<Replica>>& replicas);
 
  private:
-  void OnSpaceChecked(absl::StatusOr<uint64_t> free_bytes);
+  SpaceNeeds Needs() const;
+  void OnSpaceChecked(const absl::StatusOr<SpaceReading>& reading);
 
   ReplicaContext& context_;
   NodeEnvironment& env_ = context_.env;
@@ -37,6 +38,8 @@ class DiskMonitor {
   // The check of the free space has its own sequence, because bulk work may take minutes.
   std::unique_ptr<Sequence> sequence_;
   bool is_checking_space_ = false;
+  // DiskSpace::RenewRoomToRewrite is to follow the next check.
+  bool is_renewal_due_ = true;
   DiskProbe probe_;
   Lifetime lifetime_;
 };

@@ -158,6 +158,7 @@ ReplicaContext NodeImpl::MakeContext(Generation next_generation) {
           .pacing = pacing_,
           .metrics = metrics_,
           .dir = *dir_,
+          .space = space_,
           .log = *log_,
           .retired = *retired_,
           .reclaimer = *reclaimer_,
@@ -232,7 +233,7 @@ void NodeImpl::Tick() {
   ++state_.ticks;
   state_.replicas = replicas_->running().size();
   const int64_t period = env_.clock.Now().time_since_epoch() / kIdleInterval;
-  state_.ticks_idle_replicas = std::exchange(idle_period_, period) != period || state_.disk_low ||
+  state_.ticks_idle_replicas = std::exchange(idle_period_, period) != period || space_.is_low() ||
                                state_.phase != NodePhase::kServing;
   // The loop walks a copy, because a tick may remove a replica.
   std::vector<std::shared_ptr<Replica>> replicas;
@@ -264,10 +265,10 @@ void NodeImpl::Tick() {
   if (state_.ticks % kTicksBetweenLogChecks == 0) {
     for (const ShardId shard : log_->GroupsPinningOldest()) replicas_->ShrinkLogOf(shard);
   }
-  if (state_.disk_low) {
+  if (space_.is_low()) {
     const bool is_urgent = log_->Status().disk_full || context_->RoomForCopies() == 0;
     const uint64_t ticks = is_urgent ? kTicksBetweenLogChecks : kTicksBetweenSavings;
-    if (state_.ticks % ticks == 0) replicas_->SaveLogSpace();
+    if (state_.ticks % ticks == 0 || space_.IsBacklogLarge()) replicas_->SaveLogSpace();
   }
   if (state_.phase == NodePhase::kServing && state_.ticks % kTicksBetweenFoundings == 0) {
     replicas_->FoundMissing();
@@ -432,6 +433,7 @@ NodeStatus NodeImpl::Status() const {
   status.log = log_->Status();
   status.log.disk_full = context_->LacksSpace();
   status.disk = state_.disk_health.status();
+  status.disk.lacks_inodes = space_.lacks_inodes();
   status.kept = replicas_->kept();
   return status;
 }

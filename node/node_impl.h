@@ -185,6 +185,7 @@ class NodeImpl final : public Node, public ClusterJoin::Listener {
   Host host_{*this};
   NodePacing pacing_;
   HostState state_;
+  DiskSpace space_{options_, env_.clock.Now()};
   // Holds the reason once the node has failed.
   std::string detail_;
 

@@ -159,7 +159,9 @@ void NodeImpl::AskForClock(NodeId peer) {
   if (!question.has_value()) return;
   context_->Send(peer, *question);
   if (state_.cluster_version >= kv::kVersionWithDiskReports) {
-    context_->Send(peer, state_.disk_health.Report());
+    DiskReport report = state_.disk_health.Report();
+    report.lacks_space = space_.is_low() && state_.cluster_version >= kv::kVersionWithSpaceReports;
+    context_->Send(peer, report);
   }
 }
 

@@ -269,7 +269,7 @@ void ReplicaTable::KeepMemoryBudgets() {
     replica->trimmer().SetMemoryShare(share);
     shards.push_back(replica->trimmer().Flushable());
   }
-  const uint64_t budget = UsableMemtableBudget(context_.options, context_.node.free_disk_bytes);
+  const uint64_t budget = UsableMemtableBudget(context_.options, context_.space.free_bytes());
   for (const ShardId shard : ShardsToFlush(std::move(shards), budget, context_.options.node)) {
     Find(shard)->trimmer().RequestFlush();
   }
@@ -277,7 +277,7 @@ void ReplicaTable::KeepMemoryBudgets() {
 
 void ReplicaTable::ShrinkLogOf(ShardId shard) {
   // On a full disk, RewriteFailed decides whether a failed replica's entries fit.
-  if (context_.node.disk_low && HasFailed(shard)) return;
+  if (context_.space.is_low() && HasFailed(shard)) return;
   if (Replica* replica = Find(shard)) {
     replica->trimmer().ShrinkLog();
   } else {
@@ -292,7 +292,7 @@ void ReplicaTable::SaveLogSpace() {
   // A few bytes are not worth a flush of every shard. But a log without space for its next segment
   // refuses deletes until it can reuse an old one.
   const uint64_t few_bytes =
-      std::min(context_.options.log.segment_bytes, context_.options.disk_reserve_bytes / 8);
+      std::min(context_.options.log.segment_bytes, context_.options.space.NegligibleLog());
   if (log.closed_bytes <= (log.disk_full ? 0 : few_bytes)) return;
   // Rewriting the records of the other groups would only use up the last space.
   const std::vector<ShardId> pinning = context_.log.GroupsPinningClosed();
@@ -327,8 +327,7 @@ void ReplicaTable::RewriteFailed(const std::vector<ShardId>& pinning, uint64_t c
 // free any.
 int ReplicaTable::CountWorthRewriting(const std::vector<ShardId>& pinning,
                                       uint64_t closed_bytes) const {
-  // The rewrites take space before they free any, so a quarter is left for flushes.
-  const uint64_t room = context_.node.free_disk_bytes / 4 * 3;
+  const uint64_t room = context_.space.RoomForFailedReplicas();
   int count = 0;
   uint64_t written = 0;
   for (size_t i = 0; i < pinning.size() && HasFailed(pinning[i]); ++i) {

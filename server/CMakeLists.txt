@@ -334,6 +334,7 @@ flotilla_library(server
     config/memory_budget.cc
     config/server_options.cc
     config/settings.cc
+    config/small_volume.cc
     config/tls_mode.cc
     config/trace_options.cc
     network/console/listings_json.cc
@@ -406,6 +407,7 @@ flotilla_library(server
     config/memory_budget.h
     config/server_options.h
     config/settings.h
+    config/small_volume.h
     config/tls_mode.h
     config/trace_options.h
     network/console/embedded_files.h

@@ -9,7 +9,7 @@ namespace {
 // `no_fsync` disables the reserve. The reserve file would survive the loss of all data, and alone
 // in the directory it would look like another program's file.
 uint64_t ReserveOf(const ServerOptions& options) {
-  return options.breakage.no_fsync ? 0 : ReserveBytesOf(options);
+  return options.breakage.no_fsync ? 0 : SpaceLimitsOf(options).reserve;
 }
 
 }  // namespace

@@ -217,7 +217,7 @@ class Host : public NodeHost {
     });
     if (!started.ok()) return CannotOpen(options_.node.data_dir, started);
     disks_.MakePrivate(logger_);
-    resources_.emplace(options_.node.data_dir, MinFreeBytesOf(options_), clock_, metrics_);
+    resources_.emplace(options_.node.data_dir, SpaceLimitsOf(options_).writes, clock_, metrics_);
     recovered_ = disks_.top()
                      .Exists(JoinPath(options_.node.data_dir, node::kFinishedRecoveryFile))
                      .value_or(false);
@@ -302,7 +302,7 @@ class Host : public NodeHost {
     v1::NodeResources& resources = *status.mutable_resources();
     resources.set_disk_used_bytes(usage.disk_used_bytes);
     resources.set_disk_free_bytes(usage.disk_free_bytes);
-    resources.set_disk_min_free_bytes(MinFreeBytesOf(options_));
+    resources.set_disk_min_free_bytes(SpaceLimitsOf(options_).writes);
     resources.set_memory_bytes(usage.memory_bytes);
     resources.set_cpu_cores(usage.cpu_cores);
     resources.set_uptime_seconds(static_cast<uint64_t>(usage.uptime / std::chrono::seconds(1)));

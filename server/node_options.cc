@@ -1,19 +1,10 @@
 #include "server/node_options.h"
 
-#include <algorithm>
-
+#include "base/check.h"
 #include "server/process/version.h"
 #include "storage/disks/reserved_disk.h"
 
 namespace flotilla::server {
-namespace {
-
-// Writes proposed before the node noticed the low space must still fit.
-uint64_t BytesThatEnginesLeaveFree(const ServerOptions& options) {
-  return options.node.disk_reserve_bytes / 4;
-}
-
-}  // namespace
 
 node::NodeOptions NodeOptionsOf(const ServerOptions& options) {
   node::NodeOptions node = options.node;
@@ -32,16 +23,14 @@ node::NodeOptions NodeOptionsOf(const ServerOptions& options) {
   node.raft.election_timeout_ticks = static_cast<int>(options.election_timeout_ticks);
   node.raft.heartbeat_ticks = static_cast<int>(options.heartbeat_ticks);
   node.raft.quorum_of_one = options.breakage.quorum_of_one;
-  node.disk_reserve_bytes = MinFreeBytesOf(options);
-  node.log.keep_free_bytes = BytesThatEnginesLeaveFree(options);
-  // With more, the engines could stop the log. With less, it could stop the flushes that free it.
-  node.log.keep_free_bytes_when_full = node.log.keep_free_bytes / 4 * 3;
+  node.LimitSpace(SpaceLimitsOf(options));
   return node;
 }
 
-uint64_t MinFreeBytesOf(const ServerOptions& options) {
-  // The log reports a full disk at half a segment. Deletes need it, so other writes stop earlier.
-  return std::max(options.node.disk_reserve_bytes, options.node.log.segment_bytes / 4 * 3);
+node::SpaceLimits SpaceLimitsOf(const ServerOptions& options) {
+  const node::SpaceLimits limits(options.min_free_space.bytes, options.node.log.segment_bytes);
+  FLOTILLA_CHECK_EQ(limits.tables, storage::ReservedDisk::KeptFromTables(limits.reserve));
+  return limits;
 }
 
 PeerOptions PeerOptionsOf(const ServerOptions& options) {
@@ -66,10 +55,6 @@ CoreOptions CoreOptionsOf(const ServerOptions& options) {
   return core;
 }
 
-uint64_t ReserveBytesOf(const ServerOptions& options) {
-  return options.node.disk_reserve_bytes / 2;
-}
-
 storage::LevelDBOptions EngineOptionsOf(const ServerOptions& options,
                                         const DescriptorBudget& descriptors) {
   storage::LevelDBOptions engine;
@@ -77,10 +62,10 @@ storage::LevelDBOptions EngineOptionsOf(const ServerOptions& options,
   engine.open_tables_max = descriptors.tables;
   engine.write_buffer_bytes = options.node.memtable_budget_bytes;
   engine.block_cache_bytes = options.engine_cache_bytes.bytes;
-  engine.reserved_disk_bytes = BytesThatEnginesLeaveFree(options);
-  engine.disk_bytes_for_others = storage::ReservedDisk::KeptFromTables(ReserveBytesOf(options));
-  // A node's own writes stop above this, so it still compacts a disk that it has filled itself.
-  engine.compaction_room_bytes = options.node.disk_reserve_bytes / 4 * 3;
+  const node::SpaceLimits space = SpaceLimitsOf(options);
+  engine.reserved_disk_bytes = space.engines;
+  engine.disk_bytes_for_others = space.tables;
+  engine.compaction_room_bytes = space.compactions;
   return engine;
 }
 

@@ -13,12 +13,9 @@ namespace flotilla::server {
 
 // `options` must have passed through Complete.
 node::NodeOptions NodeOptionsOf(const ServerOptions& options);
-// The free space below which the node refuses writes.
-uint64_t MinFreeBytesOf(const ServerOptions& options);
+node::SpaceLimits SpaceLimitsOf(const ServerOptions& options);
 PeerOptions PeerOptionsOf(const ServerOptions& options);
 CoreOptions CoreOptionsOf(const ServerOptions& options);
-// Returns how much of the minimum free space the node preallocates as a reserve.
-uint64_t ReserveBytesOf(const ServerOptions& options);
 storage::LevelDBOptions EngineOptionsOf(const ServerOptions& options,
                                         const DescriptorBudget& descriptors);
 

@@ -129,8 +129,9 @@ struct DurablePoint {
 };
 
 struct EngineStats {
-  uint64_t bytes = 0;           // the approximate size of all rows
-  uint64_t memtable_bytes = 0;  // written and not yet durable
+  uint64_t bytes = 0;                // the approximate size of all rows
+  uint64_t memtable_bytes = 0;       // written and not yet durable
+  uint64_t largest_table_bytes = 0;  // a compaction needs at least this much free space
   int level0_files = 0;
   uint64_t compaction_debt_bytes = 0;  // about what compactions must write until none is due
   // The bytes per second that the owner should write at most, so that they catch up. 0: no limit.

@@ -144,11 +144,15 @@ class PosixFile : public File {
   }
 
   absl::Status Allocate(uint64_t size) override {
+    struct stat info;
+    if (::fstat(descriptor_.get(), &info) != 0) return Error("stat");
+    // The kernel visits every page of the range, so this skips a start that has no holes.
+    const off_t from = info.st_blocks * S_BLKSIZE >= info.st_size ? info.st_size : 0;
+    const off_t bytes = static_cast<off_t>(size) - from;
     // Where the file system cannot allocate, the C library writes single bytes.
     const bool was_direct = SetDirect(false);
-    int error = size == 0 ? 0 : EINTR;
-    while (error == EINTR)
-      error = ::posix_fallocate(descriptor_.get(), 0, static_cast<off_t>(size));
+    int error = bytes <= 0 ? 0 : EINTR;
+    while (error == EINTR) error = ::posix_fallocate(descriptor_.get(), from, bytes);
     SetDirect(was_direct);
     return error == 0 ? absl::OkStatus() : DiskError(error, "allocate " + path_);
   }
@@ -399,6 +403,13 @@ absl::StatusOr<uint64_t> PosixDisk::FreeBytes(const std::string& dir) {
   struct statvfs info;
   if (::statvfs(dir.c_str(), &info) != 0) return DiskError(errno, "statvfs " + dir);
   return static_cast<uint64_t>(info.f_bavail) * info.f_frsize;
+}
+
+absl::StatusOr<uint64_t> PosixDisk::FreeInodes(const std::string& dir) {
+  struct statvfs info;
+  if (::statvfs(dir.c_str(), &info) != 0) return DiskError(errno, "statvfs " + dir);
+  // A file system without a fixed number of inodes, such as Btrfs, reports none at all.
+  return info.f_files == 0 ? UINT64_MAX : static_cast<uint64_t>(info.f_favail);
 }
 
 absl::StatusOr<std::unique_ptr<FileLock>> PosixDisk::Lock(const std::string& path) {

@@ -37,6 +37,7 @@ class PosixDisk : public Disk {
   absl::Status CreateDir(const std::string& dir) override;
   absl::Status SyncDir(const std::string& dir) override;
   absl::StatusOr<uint64_t> FreeBytes(const std::string& dir) override;
+  absl::StatusOr<uint64_t> FreeInodes(const std::string& dir) override;
   absl::StatusOr<std::unique_ptr<FileLock>> Lock(const std::string& path) override;
 
  private:

@@ -71,6 +71,16 @@ class Full(_Disks):
             self.cluster.hardware(node).is_short_of_space = 0
 
 
+class AllFull(Full):
+    """The same program fills every machine, so no node can take over from another."""
+
+    kind = "disk: all full"
+
+    def __init__(self, scene: Scene) -> None:
+        super().__init__(scene)
+        self._nodes = scene.numbers
+
+
 class Failing(_Disks):
     """Syncs, or writes, end with an error: a node must not go on. It is started again on a disk
     that works."""
@@ -100,4 +110,4 @@ class Failing(_Disks):
         return self.cluster.running().issuperset(self._nodes)
 
 
-DISK_FAULTS: tuple[type[Fault], ...] = (Slow, Full, Failing)
+DISK_FAULTS: tuple[type[Fault], ...] = (Slow, Full, AllFull, Failing)

@@ -12,6 +12,7 @@
 #include "kv/cluster_version.h"
 #include "kv/command.h"
 #include "kv/state_machine.h"
+#include "node/api/space_limits.h"
 #include "raft/raft_core.h"
 #include "sharding/cluster_settings.h"
 #include "storage/log.h"
@@ -114,10 +115,8 @@ struct NodeOptions {
   uint64_t reclaim_slack_bytes = 256 << 10;
   // A group's log is compacted once at least this many entries can be dropped.
   uint64_t compact_log_entries = 10'000;
-  // With less free space than this, the node refuses writes that need space, and the balancer moves
-  // its leaderships to other nodes. The reserve is for committed entries and unflushed writes.
-  // Writes resume when space returns.
-  uint64_t disk_reserve_bytes = 64 << 20;
+  // From --min-free-space.
+  SpaceLimits space{64 << 20};
   size_t snapshot_chunk_bytes = 256 << 10;
   size_t snapshot_window_chunks = 8;
   // All snapshots that this node sends share this rate. 0: no limit.
@@ -133,8 +132,12 @@ struct NodeOptions {
   uint64_t scrub_bytes_per_second = 4 << 20;
   uint32_t scrub_page_bytes = 512 << 10;
 
-  // The free space that new replicas, snapshots and splits must leave for existing replicas.
-  uint64_t BytesThatCopiesLeaveFree() const { return disk_reserve_bytes / 2; }
+  // Sets `space`, and the log's part of it.
+  void LimitSpace(const SpaceLimits& thresholds) {
+    space = thresholds;
+    log.keep_free_bytes = space.engines;
+    log.keep_free_bytes_when_full = space.full_log;
+  }
 };
 
 }  // namespace flotilla::node

@@ -30,7 +30,8 @@ std::optional<kv::Operation> LeaderMaintenance::NextReap() {
   for (const std::optional<MonoTime>& other :
        {reap_pace_.NextSearchAt(expiry),
         reap_pace_.NextRemovalAt(shared_.applied, shared_.fields_written)}) {
-    if (other.has_value()) due = std::min(due.value_or(*other), *other);
+    if (other.has_value() && !shared_.space.HoldsManyTombstones())
+      due = std::min(due.value_or(*other), *other);
   }
   if (!due.has_value()) return std::nullopt;
   const MonoTime now = shared_.Now();
@@ -45,7 +46,7 @@ std::optional<kv::Operation> LeaderMaintenance::NextReap() {
 
 std::optional<kv::Operation> LeaderMaintenance::NextTrim() {
   return history_pace_.BeginPage(shared_.applied, context_.options, shared_.Now(),
-                                 context_.node.disk_low);
+                                 context_.space.is_low());
 }
 
 void LeaderMaintenance::OnTrimmed(const WriteReply& reply) {
@@ -56,7 +57,7 @@ void LeaderMaintenance::OnTrimmed(const WriteReply& reply) {
 // the split, when everything waits.
 std::optional<kv::Operation> LeaderMaintenance::NextSweep() {
   if (!shared_.applied.sweep_from.has_value() || splitter_.is_preparing()) return std::nullopt;
-  if (!sweep_pace_.IsDue(shared_.Now())) return std::nullopt;
+  if (!sweep_pace_.IsDue(shared_.Now()) || shared_.space.HoldsManyTombstones()) return std::nullopt;
   return kv::SweepShard{.rows = sweep_pace_.rows()};
 }
 

@@ -100,6 +100,7 @@ Replica::Replica(ReplicaStart start, ReplicaContext& context)
 
 void Replica::Receive(raft::Message message) {
   if (!shared_.phase.is_running() || !history_check_.Admits(message)) return;
+  if (!requests_.low_disk().TakeRoomToAppend(message)) return;
   const auto& body = message.body;
   const bool is_routine = std::holds_alternative<raft::Heartbeat>(body) ||
                           std::holds_alternative<raft::HeartbeatResponse>(body) ||

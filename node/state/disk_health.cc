@@ -38,10 +38,12 @@ Duration MedianTime(std::deque<Duration> times) {
 void DiskHealth::Tick(MonoTime now, Duration tick, const DiskTiming& timing) {
   waited_ = std::min(waited_ + tick, timing.waiting);
   stalled_ = waited_ >= kDiskStalledAfter;
+  status_.write_error = timing.write_error;
   if (now >= next_sample_) {
     next_sample_ = now + kDiskSampleInterval;
     std::erase_if(peers_,
                   [now](const auto& peer) { return now > peer.second.heard + kDiskReportLife; });
+    OnPeersChanged();
     AddSample(timing);
     CompareWithPeers();
   }
@@ -76,6 +78,17 @@ void DiskHealth::CompareWithPeers() {
 
 void DiskHealth::OnReport(NodeId peer, const DiskReport& report, MonoTime now) {
   peers_[peer] = {.report = report, .heard = now};
+  if (report.lacks_space || has_peer_without_space_) OnPeersChanged();
+}
+
+void DiskHealth::OnPeersChanged() {
+  has_peer_without_space_ =
+      std::ranges::any_of(peers_, [](const auto& peer) { return peer.second.report.lacks_space; });
+}
+
+bool DiskHealth::LacksSpaceOn(NodeId peer) const {
+  const auto found = peers_.find(peer);
+  return found != peers_.end() && found->second.report.lacks_space;
 }
 
 bool DiskHealth::IsStalledOn(NodeId peer) const {

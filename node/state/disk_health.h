@@ -8,6 +8,7 @@
 
 #include <deque>
 #include <map>
+#include <string>
 
 #include "base/clock.h"
 #include "base/ids.h"
@@ -20,6 +21,9 @@ struct DiskTiming {
   // What a job without I/O took just before. On a busy machine, that explains a long sync time.
   Duration scheduling_delay{0};
   Duration waiting{0};  // the age of the oldest unfinished write
+  // Set once several probes in a row have failed.
+  std::string write_error{};
+  bool is_out_of_space = false;  // that is the error
 };
 
 class DiskHealth {
@@ -33,6 +37,8 @@ class DiskHealth {
   bool is_stalled() const { return stalled_; }
   // False for a peer that has sent no report lately.
   bool IsStalledOn(NodeId peer) const;
+  bool LacksSpaceOn(NodeId peer) const;
+  bool has_peer_without_space() const { return has_peer_without_space_; }
   DiskReport Report() const { return {.sync_time = status_.sync_time, .stalled = stalled_}; }
 
  private:
@@ -43,6 +49,7 @@ class DiskHealth {
 
   void AddSample(const DiskTiming& timing);
   void CompareWithPeers();
+  void OnPeersChanged();
 
   DiskStatus status_;
   // DiskTiming::waiting, without the time for which the whole process was paused.
@@ -55,6 +62,7 @@ class DiskHealth {
   // For how many samples in a row the disk has been much slower than the peers' disks.
   int slow_samples_ = 0;
   std::map<NodeId, Peer> peers_;
+  bool has_peer_without_space_ = false;
 };
 
 }  // namespace flotilla::node

@@ -1,5 +1,7 @@
 #include "node/state/disk_probe.h"
 
+#include <algorithm>
+
 #include "base/limit.h"
 #include "base/status_macros.h"
 
@@ -43,15 +45,21 @@ DiskTiming DiskProbe::Tick() {
 void DiskProbe::StartSync() {
   const MonoTime begun = clock_.Now();
   timing_.scheduling_delay = begun - started_;
-  // An error is a response too. The log and the engines deal with a full or failing disk.
   sequence_->Run(
       [this] {
-        if (!WriteProbeFile(disk_, path_, file_).ok()) file_.reset();
+        result_ = WriteProbeFile(disk_, path_, file_);
+        if (!result_.ok()) file_.reset();
       },
-      [this, begun] {
-        timing_.sync_time = clock_.Now() - begun;
-        running_ = false;
-      });
+      [this, begun] { OnSynced(begun); });
+}
+
+void DiskProbe::OnSynced(MonoTime begun) {
+  FLOTILLA_LIMIT(int, kFailedProbes, 3, 1);
+  timing_.sync_time = clock_.Now() - begun;
+  running_ = false;
+  failures_ = result_.ok() ? 0 : std::min(failures_ + 1, kFailedProbes);
+  timing_.write_error = failures_ == kFailedProbes ? std::string(StdView(result_.message())) : "";
+  timing_.is_out_of_space = absl::IsResourceExhausted(result_);
 }
 
 }  // namespace flotilla::node

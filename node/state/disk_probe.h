@@ -1,5 +1,6 @@
 // Times a small write and its sync once a second. The log's own syncs would not do: an idle node
-// has none, and their time depends on the size of the batch.
+// has none, and their time depends on the size of the batch. The probe also finds a disk that
+// refuses all writes, before the log does and stops the node.
 //
 // DiskMonitor owns the probe and calls it on the node's executor.
 #ifndef FLOTILLA_NODE_STATE_DISK_PROBE_H_
@@ -25,10 +26,13 @@ class DiskProbe {
 
  private:
   void StartSync();
+  void OnSynced(MonoTime begun);
 
   Disk& disk_;
   const std::string path_;
   std::unique_ptr<File> file_;  // used only on the sequence
+  absl::Status result_;         // of the last job on the sequence
+  int failures_ = 0;            // in a row
   const Clock& clock_;
   DiskTiming timing_;
   MonoTime started_;

@@ -24,6 +24,7 @@ bool ExceedsLimit(const storage::SpaceUse& use, const GarbageLimit& limit) {
 // The share is well below the limit of the whole state, so that one pass does for a long time. It
 // also bounds the work: about four bytes at most are written for each that is freed.
 bool IsWorthRewriting(const storage::SpaceUse& part, const GarbageLimit& limit) {
+  if (limit.takes_all) return part.garbage_bytes > 0;
   const uint64_t least = part.bytes / (limit.is_urgent ? 64 : 5);
   return part.garbage_bytes > least && part.garbage_bytes > limit.slack_bytes / 16;
 }

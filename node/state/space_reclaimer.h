@@ -35,6 +35,8 @@ struct GarbageLimit {
   bool is_urgent = false;
   // A view or a checkpoint holds all the garbage, so the pass only measures.
   bool is_held = false;
+  // Deletes wait for the room that tombstones take, however thinly they are spread.
+  bool takes_all = false;
 };
 
 struct ReclaimResult {

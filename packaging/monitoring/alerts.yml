@@ -96,6 +96,14 @@ groups:
           summary: The disk of node {{ $labels.instance }} is hung
           runbook_url: file:///usr/share/doc/flotilla/docs/alerts/disk-hung.md
 
+      - alert: FlotillaDiskUnwritable
+        expr: flotilla_disk_unwritable == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: The disk of node {{ $labels.instance }} refuses all writes
+          runbook_url: file:///usr/share/doc/flotilla/docs/alerts/disk-unwritable.md
+
       - alert: FlotillaSlowDisk
         expr: |
           histogram_quantile(0.99,

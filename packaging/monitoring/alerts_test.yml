@@ -292,6 +292,29 @@ tests:
         eval_time: 30m
         exp_alerts: []
 
+  - name: FlotillaDiskUnwritable fires
+    interval: 1m
+    input_series:
+      - series: flotilla_disk_unwritable{job="flotilla",instance="a"}
+        values: '1x30'
+    alert_rule_test:
+      - alertname: FlotillaDiskUnwritable
+        eval_time: 30m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: flotilla, instance: a}
+            exp_annotations:
+              summary: The disk of node a refuses all writes
+              runbook_url: file:///usr/share/doc/flotilla/docs/alerts/disk-unwritable.md
+  - name: FlotillaDiskUnwritable is quiet
+    interval: 1m
+    input_series:
+      - series: flotilla_disk_unwritable{job="flotilla",instance="a"}
+        values: '0x30'
+    alert_rule_test:
+      - alertname: FlotillaDiskUnwritable
+        eval_time: 30m
+        exp_alerts: []
+
   - name: FlotillaSlowDisk fires
     interval: 1m
     input_series:

@@ -10,6 +10,7 @@
 #include "server/config/available_memory.h"
 #include "server/config/memory_budget.h"
 #include "server/config/settings.h"
+#include "server/config/small_volume.h"
 
 namespace flotilla::server {
 namespace {
@@ -204,6 +205,7 @@ absl::StatusOr<Configuration> Configure(const CommandLine& command_line,
   all.insert(all.end(), command_line.flags.begin(), command_line.flags.end());
   FLOTILLA_ASSIGN_OR_RETURN(Configuration configuration, Merge(all));
   FLOTILLA_RETURN_IF_ERROR(DivideMemory(AvailableMemory(), &configuration));
+  FitToVolume(VolumeBytes(configuration.options.node.data_dir), &configuration);
   FLOTILLA_RETURN_IF_ERROR(Validate(configuration.options));
   FLOTILLA_RETURN_IF_ERROR(CheckSchemes(configuration, all));
   FLOTILLA_RETURN_IF_ERROR(CheckConsent(configuration, command_line.may_lose_data));

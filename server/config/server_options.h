@@ -25,7 +25,6 @@ struct ServerOptions {
   ServerOptions() {
     node.balance = true;
     node.scrub_interval = std::chrono::hours(24);
-    node.disk_reserve_bytes = 128 << 20;
   }
 
   // Most settings are parsed straight into these two. The other members belong to the process, or
@@ -85,6 +84,7 @@ struct ServerOptions {
 
   ByteSize engine_cache_bytes;
   bool engine_compress = false;
+  ByteSize min_free_space{128 << 20};
 
   // For tests only.
   bool lose_unsynced = false;

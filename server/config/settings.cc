@@ -354,9 +354,10 @@ constexpr Setting kSettings[] = {
     Of<&O::engine_compress>(
         "engine.compress",
         "Compress new tables with Snappy, which trades CPU time for disk space."),
-    SizeOf<&O::node, &N::disk_reserve_bytes>(
+    Of<&O::min_free_space>(
         "min-free-space",
-        "Refuse all writes except deletes when the disk has less free space than this."),
+        "Refuse all writes except deletes when the disk has less free space than this. The "
+        "default is lower on a volume of less than 256MiB."),
 
     Of<&O::lose_unsynced>("test.lose-unsynced",
                           "For tests: keep unsynced data in memory only, so that killing the "

@@ -43,6 +43,13 @@ class ForgetfulDisk : public Disk {
   absl::Status CreateDir(const std::string& dir) override;
   absl::Status SyncDir(const std::string& dir) override;
   absl::StatusOr<uint64_t> FreeBytes(const std::string& dir) override;
+  absl::StatusOr<uint64_t> FreeInodes(const std::string& dir) override {
+    return disk_.FreeInodes(dir);
+  }
+  void ResizeReserve(uint64_t extra_bytes, uint64_t inodes) override {
+    disk_.ResizeReserve(extra_bytes, inodes);
+  }
+  uint64_t ReservedBytes() override { return disk_.ReservedBytes(); }
   absl::StatusOr<std::unique_ptr<FileLock>> Lock(const std::string& path) override;
 
  private:

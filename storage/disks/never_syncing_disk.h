@@ -37,6 +37,13 @@ class NeverSyncingDisk : public Disk {
   absl::StatusOr<uint64_t> FreeBytes(const std::string& dir) override {
     return disk_.FreeBytes(dir);
   }
+  absl::StatusOr<uint64_t> FreeInodes(const std::string& dir) override {
+    return disk_.FreeInodes(dir);
+  }
+  void ResizeReserve(uint64_t extra_bytes, uint64_t inodes) override {
+    disk_.ResizeReserve(extra_bytes, inodes);
+  }
+  uint64_t ReservedBytes() override { return disk_.ReservedBytes(); }
   absl::StatusOr<std::unique_ptr<FileLock>> Lock(const std::string& path) override {
     return disk_.Lock(path);
   }

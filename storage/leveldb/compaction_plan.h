@@ -35,6 +35,7 @@ class CompactionPlan {
   struct Tables {
     std::array<uint64_t, kLevelCount> bytes{};  // by level
     int level0_files = 0;
+    uint64_t largest_bytes = 0;
   };
   struct Choice {
     int level = 0;
@@ -54,6 +55,7 @@ class CompactionPlan {
   // About what it takes to compact one key's tables down to the deepest level.
   uint64_t BytesToCompactKey(uint64_t table_bytes) const;
   int level0_files() const { return tables_.level0_files; }
+  uint64_t largest_table_bytes() const { return tables_.largest_bytes; }
 
  private:
   double TargetOf(int level) const;

@@ -35,8 +35,8 @@ absl::Status DiskIsFull(uint64_t free_bytes, const std::string& detail) {
 }
 
 uint64_t SpaceToFlush(uint64_t unflushed_bytes) {
-  constexpr uint64_t kOverhead = 64 << 10;
-  return unflushed_bytes + unflushed_bytes / 4 + kOverhead;
+  FLOTILLA_LIMIT(uint64_t, kFlushMarginBytes, 64 << 10, 4 << 10);
+  return unflushed_bytes + unflushed_bytes / 4 + kFlushMarginBytes;
 }
 
 }  // namespace
@@ -254,6 +254,7 @@ absl::Status LevelDBEngine::ReserveSpaceToFlush(const LevelDBEnv& env) {
   const uint64_t batches = env.durability().written().batches;
   const uint64_t unflushed = env.BytesToFlush();
   FLOTILLA_RETURN_IF_ERROR(CheckFlushFits(unflushed, free));
+  if (env.LacksInodes()) return absl::ResourceExhaustedError("the disk has run out of inodes");
   if (unflushed == 0) return absl::OkStatus();
   if (!opener_.world.compaction_room.Reserve(dir_, SpaceToFlush(unflushed),
                                              free - options_.disk_bytes_for_others)) {
@@ -412,6 +413,7 @@ EngineStats LevelDBEngine::Stats() const {
   stats.memtable_bytes = known.written().bytes - known.durable().bytes;
   stats.bytes = TableBytes(**open) + stats.memtable_bytes;
   const CompactionPlan plan = (*open)->env->plan();
+  stats.largest_table_bytes = plan.largest_table_bytes();
   stats.level0_files = plan.level0_files();
   stats.compaction_debt_bytes = plan.DebtBytes();
   stats.write_limit = plan.WriteLimit(stats.memtable_bytes);

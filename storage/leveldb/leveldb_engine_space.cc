@@ -80,7 +80,7 @@ std::optional<std::string> LevelDBEngine::ReclaimSpace(const std::string& from) 
   }
   const uint64_t free = opener_.world.disk.FreeBytes(dir_).value_or(0);
   const uint64_t part_bytes = PartBytes(free);
-  if (part_bytes < options_.table_bytes / 4) return from;
+  if (part_bytes < options_.table_bytes / 4 || (*open)->env->LacksInodes()) return from;
   // A large flush takes the compaction's room, until the owner has released the log behind it.
   if ((*open)->env->BytesToFlush() > free / 4 && FlushNewDeletions(**open)) return from;
   // The latest deletions are still in the memtable.

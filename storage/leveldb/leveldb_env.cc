@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/limit.h"
 #include "base/status_macros.h"
 #include "storage/leveldb/leveldb_files.h"
 #include "storage/leveldb/leveldb_status.h"
@@ -513,9 +514,15 @@ uint64_t LevelDBEnv::FreeBytesOfJob() const {
   return job_.free_bytes;
 }
 
+bool LevelDBEnv::LacksInodes() const {
+  FLOTILLA_LIMIT(uint64_t, kInodesPerJob, 8, 2);
+  return world_.disk.FreeInodes(dir_).value_or(UINT64_MAX) < kInodesPerJob;
+}
+
 // No member may be used after the job: once it has ended, the database may be closed.
 void LevelDBEnv::RunOrPutOff(Task job, bool is_resumed) {
   const uint64_t free = world_.disk.FreeBytes(dir_).value_or(UINT64_MAX);
+  const bool lacks_inodes = LacksInodes();
   {
     MutexLock lock(mu_);
     // LevelDB schedules no job after one that failed.
@@ -526,7 +533,7 @@ void LevelDBEnv::RunOrPutOff(Task job, bool is_resumed) {
     job_ = {.kind = flushes ? CompactionRoom::Kind::kFlush : CompactionRoom::Kind::kCompaction,
             .is_awaited = flushes || is_resumed || is_closing_ || compaction_needs_ > 0,
             .free_bytes = free};
-    if (!job_.is_awaited && !world_.compaction_room.Admits(dir_, job_)) {
+    if (!job_.is_awaited && (lacks_inodes || !world_.compaction_room.Admits(dir_, job_))) {
       put_off_job_ = std::move(job);
       return;
     }

@@ -86,6 +86,8 @@ class LevelDBEnv final : public leveldb::Env {
   CompactionPlan plan() const;
   // The free space when the running job began.
   uint64_t FreeBytesOfJob() const;
+  // Whether a flush or a compaction might be unable to create its files. It asks the disk.
+  bool LacksInodes() const;
   // A flush leaves out the versions of rows that were replaced before the oldest snapshot.
   void BeforeSnapshot();
   void SnapshotReleased(uint64_t sequence);

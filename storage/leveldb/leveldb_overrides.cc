@@ -50,8 +50,11 @@ leveldb::Status ApplyEditAndPlan(LevelDBVersionsLayout* versions, void* edit, vo
   LevelDBVersionLayout& version = *versions->current;
   FLOTILLA_CHECK(version.owner == versions);
   CompactionPlan::Tables tables{.level0_files = static_cast<int>(version.tables[0].size())};
-  for (int level = 0; level < kLevelCount; ++level)
+  for (int level = 0; level < kLevelCount; ++level) {
     tables.bytes[level] = BytesOfTables(version.tables[level]);
+    for (const LevelDBTableLayout* const table : version.tables[level])
+      tables.largest_bytes = std::max<uint64_t>(tables.largest_bytes, table->bytes);
+  }
   leveldb::Options& options = *versions->options;
   const CompactionPlan plan = env->UpdatePlan(tables, options.write_buffer_size);
   const CompactionPlan::Choice next = plan.Next();

@@ -74,6 +74,7 @@ flotilla_test(node
     state/applier_test.cc
     state/data_dir_test.cc
     state/disk_health_test.cc
+    state/disk_space_test.cc
     state/outage_watch_test.cc
     state/retired_states_test.cc
     state/reap_pace_test.cc

@@ -198,6 +198,46 @@ TEST(Node, AFullDiskRefusesWritesAndRecovers) {
   EXPECT_EQ(rig.Get(leader, "k"), "3");
 }
 
+TEST(Node, AWriteThatHasWaitedForAnElectionIsRefusedOnAFullDisk) {
+  NodeRig rig(15);
+  rig.StartAll();
+  ASSERT_TRUE(rig.AwaitLeader());
+  ASSERT_TRUE(rig.Put(1, "k", "1").error.ok());
+  for (const uint64_t id : {1, 2, 3}) {
+    rig.Kill(id);
+    rig.machine(id).disk().SetCapacity(rig.machine(id).disk().UsedBytes() + (48 << 20));
+  }
+  rig.StartAll();
+  // One of them wins the election.
+  std::vector<Reason> reasons;
+  for (const uint64_t id : {1, 2, 3}) {
+    WriteRequest request;
+    request.context.deadline = rig.machine(id).clock().Now() + std::chrono::seconds(10);
+    request.command = MakeBytes(kv::EncodeCommand(PutCommand("k", "2")));
+    rig.node(id)->Write(std::move(request),
+                        [&](const WriteReply& reply) { reasons.push_back(reply.error.reason); });
+  }
+  ASSERT_TRUE(rig.RunUntil([&] { return reasons.size() == 3; }));
+  EXPECT_EQ(reasons, std::vector(3, Reason::kDiskFull));
+}
+
+TEST(Node, WritesNeedAMajorityWithSpace) {
+  NodeRig rig(15);
+  rig.StartAll();
+  ASSERT_TRUE(rig.AwaitLeader());
+  const uint64_t leader = rig.LeaderOf();
+  const auto put_with_free_bytes = [&](uint64_t follower, uint64_t bytes) {
+    simulation::SimDisk& disk = rig.machine((leader + follower - 1) % 3 + 1).disk();
+    disk.SetCapacity(disk.UsedBytes() + bytes);
+    rig.world().RunFor(std::chrono::seconds(2));
+    return rig.Put(leader, "k", "v").error.reason;
+  };
+  EXPECT_EQ(put_with_free_bytes(1, 48 << 20), Reason::kNone);
+  EXPECT_EQ(put_with_free_bytes(2, 48 << 20), Reason::kDiskFull);
+  EXPECT_TRUE(rig.Write(leader, {.operation = kv::Delete{.key = "k"}}).error.ok());
+  EXPECT_EQ(put_with_free_bytes(1, 1 << 30), Reason::kNone);
+}
+
 TEST(Node, AFullDiskTakesTheExpiriesThatFreeSpace) {
   NodeRig rig(17, 1, 1);
   rig.StartAll();
@@ -253,7 +293,7 @@ TEST(Node, SeveralGroupsShareOneLog) {
 }
 
 TEST(Node, AWriteThatFindsTheDiskFullWhenItIsAppliedWaitsForSpace) {
-  NodeRig rig(16, 1, 1, [](NodeOptions& options) { options.disk_reserve_bytes = 0; });
+  NodeRig rig(16, 1, 1, [](NodeOptions& options) { options.space = SpaceLimits(0); });
   rig.StartAll();
   ASSERT_TRUE(rig.AwaitLeader());
   simulation::SimDisk& disk = rig.machine(1).disk();
@@ -292,7 +332,7 @@ TEST(Node, AFullLogOfTwoSegmentsReusesOneSoThatDeletesGoOn) {
 
 TEST(Node, ANearlyFullDiskCountsAllRepliesThatASessionWouldStore) {
   constexpr uint64_t kReserve = 64 << 20;
-  NodeRig rig(16, 1, 1, [](NodeOptions& options) { options.disk_reserve_bytes = kReserve; });
+  NodeRig rig(16, 1, 1, [](NodeOptions& options) { options.space = SpaceLimits(kReserve); });
   rig.StartAll();
   ASSERT_TRUE(rig.AwaitLeader());
   for (const char* key : {"a", "b", "c"}) {

@@ -308,6 +308,7 @@ flotilla_library(simulation_all
     rollback/rollback_world.cc
     scrub/row_damage.cc
     scrub/scrub_world.cc
+    space/space_world.cc
     upgrade/newer_requests.cc
     upgrade/released_formats.cc
     upgrade/upgrade_world.cc
@@ -320,6 +321,7 @@ flotilla_library(simulation_all
     rollback/rollback_world.h
     scrub/row_damage.h
     scrub/scrub_world.h
+    space/space_world.h
     upgrade/newer_requests.h
     upgrade/released_formats.h
     upgrade/upgrade_world.h
@@ -329,6 +331,7 @@ flotilla_library(simulation_all
     flotilla::proto_client
     flotilla::simulation_store
   PRIVATE_DEPS
+    absl::str_format
     absl::strings
 )
 

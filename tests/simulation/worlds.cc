@@ -8,6 +8,7 @@
 #include "tests/simulation/raft/raft_world.h"
 #include "tests/simulation/rollback/rollback_world.h"
 #include "tests/simulation/scrub/scrub_world.h"
+#include "tests/simulation/space/space_world.h"
 #include "tests/simulation/store/store_world.h"
 #include "tests/simulation/upgrade/upgrade_world.h"
 
@@ -27,6 +28,7 @@ std::vector<NamedWorld> AllWorlds() {
       {"rollback", RunRollbackWorld, RequiredRollbackMarks(), 20},
       {"upgrade", RunUpgradeWorld, RequiredUpgradeMarks(), 20},
       {"moving", RunMovingWorld, RequiredMovingMarks(), 20},
+      {"space", RunSpaceWorld, {}, 5},
       // Together these get as many seeds as the store world, where each feature is rarer.
       {"expiry", store_with({kTtls, kRedis}), {}, 8},
       {"coordination", store_with({kTtls, kLeases, kWatches}), {}, 6, kCoordinationRegressions},

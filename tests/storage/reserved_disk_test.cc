@@ -118,6 +118,38 @@ TEST_F(ReservedDiskTest, ASmallDiskKeepsHalfOfWhatIsFree) {
   EXPECT_EQ(*reserved_.FreeBytes("/data/"), 2 * kMiB);
 }
 
+TEST_F(ReservedDiskTest, ItHoldsExtraBytesUntilTheOwnerNeedsFewer) {
+  SetFree(100 * kMiB);
+  reserved_.ResizeReserve(20 * kMiB, 1);
+  SetFree(0);
+  ReservedDisk next(disk_, "/data/RESERVE", kReserve);
+  EXPECT_EQ(*next.FreeBytes("/data/"), kReserve + 20 * kMiB);
+  ASSERT_TRUE(Write("a", 15 * kMiB).ok());
+  EXPECT_EQ(Size(), kReserve) << "the extra bytes go first";
+  ASSERT_TRUE(reserved_.Remove("a").ok());
+  EXPECT_EQ(reserved_.ReservedBytes(), kReserve + 20 * kMiB);
+  reserved_.ResizeReserve(0, 1);
+  EXPECT_EQ(*disk_.FreeBytes("/data/"), 20 * kMiB);
+}
+
+TEST_F(ReservedDiskTest, ExtraBytesLeaveHalfOfTheFreeSpace) {
+  SetFree(40 * kMiB);
+  for (int check = 0; check < 3; ++check) reserved_.ResizeReserve(100 * kMiB, 1);
+  EXPECT_EQ(reserved_.ReservedBytes(), 20 * kMiB);
+}
+
+TEST_F(ReservedDiskTest, FilesGetInodesFromTheReserveAndReturnThem) {
+  reserved_.ResizeReserve(0, 2);
+  disk_.SetCapacity(UINT64_MAX, disk_.UsedInodes());
+  EXPECT_EQ(*ReservedDisk(disk_, "/data/RESERVE", kReserve).FreeInodes("/data"), 2u);
+  EXPECT_TRUE(Write("a", 1).ok());
+  EXPECT_TRUE(reserved_.CreateDir("b").ok());
+  EXPECT_TRUE(absl::IsResourceExhausted(Write("c", 1)));
+  ASSERT_TRUE(reserved_.Remove("a").ok());
+  EXPECT_EQ(*disk_.FreeInodes("/data"), 0u) << "others must not get it";
+  EXPECT_TRUE(Write("c", 1).ok());
+}
+
 // It has the same code as a full disk.
 TEST_F(ReservedDiskTest, AMissingDescriptorCostsNothing) {
   class WithoutDescriptors : public simulation::SimDisk {

@@ -178,6 +178,8 @@ struct NodeStatus {
   // Its data directory is older than its peers remember it, and some replicas do not vote yet.
   bool went_back_in_time = false;
   std::vector<KeptReplica> kept_replicas{};
+  bool disk_out_of_inodes = false;  // this is why its disk counts as full
+  std::string disk_write_error{};   // set if its disk has refused every write for several seconds
 };
 
 // A replica as its shard's leader and its own node describe it.

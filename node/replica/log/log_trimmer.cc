@@ -14,16 +14,10 @@ namespace {
 // The rest of a shard's log moves to a new segment only below this size, because the move reads it
 // into memory.
 FLOTILLA_LIMIT(uint64_t, kMovedBytesMax, 4 << 20, 64 << 10);
-// Fewer bytes of tombstones are not worth a compaction, however little room is left.
-FLOTILLA_LIMIT(uint64_t, kFewBytes, 1 << 20, 256);
-// Tombstones are compacted once they take the first of these parts of a tight disk's room. At the
-// second, further entries wait for that.
-FLOTILLA_LIMIT(uint64_t, kPartsToCompact, 16, 8);
-FLOTILLA_LIMIT(uint64_t, kPartsToWait, 8, 2);
 
 }  // namespace
 
-LogTrimmer::LogTrimmer(ReplicaShared& shared, const SnapshotSender& sender, LogIndex compacted)
+LogTrimmer::LogTrimmer(ReplicaShared& shared, SnapshotSender& sender, LogIndex compacted)
     : shared_(shared), context_(shared.context), sender_(sender), compacted_(compacted) {
   if (!shared_.applier.has_state()) return;
   durable_ = shared_.applier.durable();
@@ -35,6 +29,7 @@ void LogTrimmer::Tick() {
   // A peer that held the log may have been given up since the engine last reported.
   MaybeCompact();
   ForgetDelivered();
+  ReleaseBacklog();
   if (!shared_.phase.is_running() || !shared_.applier.has_state()) return;
   MaybeRest();
   ContinueReleasingLog();
@@ -58,9 +53,7 @@ void LogTrimmer::OnApplied(const Applier::Applied& applied) {
   }
   space_.OnWritten(applied.batch_bytes);
   bytes_since_flush_ += applied.log_bytes;
-  SetTombstoneBytes(TightRoom().has_value()
-                        ? std::min(tombstone_bytes_ + applied.tombstone_bytes, applied.stats.bytes)
-                        : 0);
+  shared_.space.OnApplied(applied.batch_bytes, applied.tombstone_bytes, applied.stats.bytes);
   MaybeFlush();
 }
 
@@ -72,6 +65,7 @@ bool LogTrimmer::OnDurable(storage::DurablePoint point) {
   flush_failed_ = false;
   space_.OnTablesChanged();
   MaybeCompact();
+  ReleaseBacklog();
   return true;
 }
 
@@ -96,26 +90,59 @@ void LogTrimmer::MaybeFlush() {
   if (much || many) RequestFlush();
 }
 
-std::optional<uint64_t> LogTrimmer::TightRoom() const {
-  return RoomOnTightDisk(context_.options, context_.node.free_disk_bytes);
+// Entries wait for the room that this frees, so it also follows each flush and each compaction of
+// the log.
+void LogTrimmer::ReleaseBacklog() {
+  if (!shared_.space.has_backlog()) return;
+  shared_.space.OnReleased(EntryBytes(), UnflushedBytes());
+  if (!shared_.space.has_backlog() || !context_.space.IsBacklogLarge()) return;
+  if (!shared_.phase.is_running() || !shared_.applier.has_state()) return;
+  Compact(std::min(durable_.index, SpareableOnLowDisk()));
+  // A flush that has failed is retried only after a pause.
+  const bool waits = flush_failed_ && shared_.Now() < flush_requested_time_ + context_.options.tick;
+  if (!waits) EnsureFlushed(shared_.applied.index);
 }
 
-bool LogTrimmer::HasManyTombstones(uint64_t parts) const {
-  if (tombstone_bytes_ < kFewBytes) return false;
-  const uint64_t limit = TightRoom().value_or(UINT64_MAX) / parts;
-  const uint64_t share = limit / std::max<size_t>(context_.node.replicas, 1);
-  return context_.pacing.tombstone_bytes > limit && tombstone_bytes_ > share;
+// A follower that misses entries needs a snapshot, for which its own disk may be too full.
+LogIndex LogTrimmer::SpareableOnLowDisk() {
+  FLOTILLA_LIMIT(Duration, kPatienceWithFollowers, 8s, 2s);
+  LogIndex spareable = shared_.applied.index;
+  const auto before = std::exchange(laggards_, {});
+  if (!shared_.IsLeader()) return spareable;
+  for (const raft::PeerProgress& peer : shared_.core.Status().peers) {
+    if (peer.match >= shared_.applied.index || peer.match < compacted_) continue;
+    const auto known = before.find(peer.member.replica);
+    const bool has_moved = known == before.end() || known->second.first != peer.match;
+    const MonoTime since = has_moved ? shared_.Now() : known->second.second;
+    laggards_[peer.member.replica] = {peer.match, since};
+    if (peer.recently_active && shared_.Now() < since + kPatienceWithFollowers)
+      spareable = std::min(spareable, peer.match);
+  }
+  return spareable;
 }
 
-void LogTrimmer::SetTombstoneBytes(uint64_t bytes) {
-  context_.pacing.tombstone_bytes -= std::exchange(tombstone_bytes_, bytes);
-  context_.pacing.tombstone_bytes += bytes;
+void LogTrimmer::AddNeeds(SpaceNeeds& needs) const {
+  const storage::EngineStats& stats = shared_.engine_stats;
+  needs.unflushed_bytes += UnflushedBytes();
+  needs.largest_table_bytes =
+      std::max({needs.largest_table_bytes, stats.largest_table_bytes, UnflushedBytes()});
+  if (shares_tables_ || shared_.applied.sweep_from.has_value()) {
+    needs.shared_bytes += stats.bytes / 2;
+  } else if (shared_.Now() < split_expected_until_) {
+    needs.shared_bytes += stats.bytes;
+  }
+}
+
+void LogTrimmer::ExpectSplit() {
+  FLOTILLA_LIMIT(Duration, kSplitExpectedFor, 2s, 500ms);
+  if (shared_.Now() >= split_expected_until_) context_.space.RequestCheck();
+  split_expected_until_ = shared_.Now() + kSplitExpectedFor;
 }
 
 // A full disk admits deletes, and one of them can write as many bytes of tombstones as a collection
 // has. Tombstones that filled the room could never be compacted.
 bool LogTrimmer::EnsureRoomToApply() {
-  if (!HasManyTombstones(kPartsToWait) || !shared_.phase.is_running()) return true;
+  if (!shared_.space.MustAwaitCompaction() || !shared_.phase.is_running()) return true;
   context_.reclaimer.Hurry();
   return false;
 }
@@ -188,6 +215,7 @@ void LogTrimmer::Compact(LogIndex upto) {
     compacting_ = false;
     compacted_ = upto;
     shared_.core.Compacted(upto);
+    ReleaseBacklog();
     shared_.RequestTurn();
   }));
 }
@@ -253,7 +281,7 @@ void LogTrimmer::BeginReleasingLog() {
 
 void LogTrimmer::ContinueReleasingLog() {
   // On a full disk the node shrinks the whole log.
-  if (context_.node.disk_low) releasing_upto_.reset();
+  if (context_.space.is_low()) releasing_upto_.reset();
   if (!releasing_upto_.has_value()) return;
   const LogIndex upto = std::min(*releasing_upto_, SpareableByPeers());
   if (upto > compacted_) {
@@ -279,39 +307,58 @@ void LogTrimmer::MaybeConfirmSize() {
   if (shared_.applied.index > durable_.index && !IsFlushing() && !flushed_lately) RequestFlush();
 }
 
+// A checkpoint links the old tables, so a rewrite only uses up the room. But so do tombstones. If
+// there is no room for both, a snapshot starts over later, and deletes wait for a backup.
+bool LogTrimmer::YieldToCheckpoints(bool has_many_tombstones) {
+  FLOTILLA_LIMIT(Duration, kSnapshotPostponement, 3s, 500ms);
+  const std::optional<uint64_t> room = context_.space.TightRoom();
+  if (!room.has_value()) return false;
+  if (!has_many_tombstones) return backup_has_checkpoint_ || sender_.OldestIndex().has_value();
+  if (!context_.space.is_low() || *room / 2 > shared_.engine_stats.bytes) return false;
+  if (!backup_has_checkpoint_) sender_.Postpone(shared_.Now() + kSnapshotPostponement);
+  return backup_has_checkpoint_;
+}
+
 void LogTrimmer::MaybeReclaimSpace() {
-  const bool has_many = HasManyTombstones(kPartsToCompact);
+  const std::pair hold(shared_.applier.views().Oldest(), backup_has_checkpoint_);
+  if (std::exchange(hold_, hold) != hold) shared_.space.OnHoldEnded();
+  const bool is_sweeping = shared_.applied.sweep_from.has_value();
+  shares_tables_ = shares_tables_ || is_sweeping;
+  const bool has_many = shared_.space.ShouldCompactTombstones();
   if (has_many) space_.RequirePassAt(shared_.Now());
-  const bool is_urgent = has_many || context_.node.disk_low;
-  std::optional<GarbageLimit> limit = space_.BeginPass(shared_.Now(), shared_.engine_stats.bytes,
-                                                       is_urgent, shared_.applier.views().Oldest());
+  const bool is_urgent = has_many || context_.space.is_low();
+  const bool yields = YieldToCheckpoints(has_many);
+  std::optional<GarbageLimit> limit =
+      space_.BeginPass(shared_.Now(), shared_.engine_stats.bytes, is_urgent, hold.first);
   if (!limit.has_value()) return;
-  // A checkpoint links the old tables, so a rewrite would only use up the room. Tombstones cannot
-  // wait, because they use it up too.
-  const bool has_checkpoint = backup_has_checkpoint_ || sender_.OldestIndex().has_value();
-  const bool waits = has_checkpoint && !has_many && TightRoom().has_value();
-  if (waits) limit->is_held = true;
-  const uint64_t tombstones = is_urgent && !waits ? tombstone_bytes_ : 0;
+  limit->is_held = limit->is_held || yields;
+  limit->takes_all = has_many && context_.space.is_low();
+  const uint64_t tombstones =
+      has_many || (is_urgent && !yields) ? shared_.space.tombstone_bytes() : 0;
   context_.reclaimer.Add(
       shared_.applier.StateInUse(), *limit,
-      shared_.Alive(
-          [this, tombstones, version = size_.SweptVersion()](const ReclaimResult& result) {
-            space_.EndPass(shared_.Now(), result);
-            if (HasManyTombstones(kPartsToWait)) shared_.RequestTurn();
-            // Also after a pass without success: more tombstones make the next compaction smaller.
-            SetTombstoneBytes(tombstone_bytes_ - std::min(tombstone_bytes_, tombstones));
-            if (!shared_.phase.is_running()) return;
-            if (result.use.has_value()) size_.OnMeasured(version, *result.use, result.slots);
-            // The engine may have failed, which only a write or a flush reports.
-            if (result.kind == ReclaimResult::Kind::kInVain) RequestFlush();
-            // Operators and the balancer see the space come back without another write.
-            RenewStats();
-          }));
+      shared_.Alive([this, tombstones, hold, yields, is_sweeping,
+                     version = size_.SweptVersion()](const ReclaimResult& result) {
+        space_.EndPass(shared_.Now(), result);
+        if (shared_.space.MustAwaitCompaction()) shared_.RequestTurn();
+        // Also after a pass without success: more tombstones make the next compaction smaller.
+        shared_.space.OnCompacted(tombstones, hold == hold_ && (yields || hold.first.has_value()));
+        if (!shared_.phase.is_running()) return;
+        if (result.use.has_value()) {
+          size_.OnMeasured(version, *result.use, result.slots);
+          const uint64_t allowed = result.use->bytes / 3 + context_.options.reclaim_slack_bytes;
+          if (!is_sweeping && result.use->garbage_bytes <= allowed) shares_tables_ = false;
+        }
+        // The engine may have failed, which only a write or a flush reports.
+        if (result.kind == ReclaimResult::Kind::kInVain) RequestFlush();
+        // Operators and the balancer see the space come back without another write.
+        RenewStats();
+      }));
 }
 
 void LogTrimmer::MaybeCompactForReads() {
   // A view keeps the rows that were deleted under it.
-  if (is_compacting_for_reads_ || context_.node.disk_low || shared_.applier.views().size() > 0)
+  if (is_compacting_for_reads_ || context_.space.is_low() || shared_.applier.views().size() > 0)
     return;
   if (!shared_.applier.SkipsManyRows()) return;
   is_compacting_for_reads_ = true;
@@ -337,7 +384,7 @@ bool LogTrimmer::IsLogWorthKeeping() const {
       std::min<uint64_t>(kMovedBytesMax, context_.options.log.budget_bytes / shares);
   const bool has_reader = sender_.IsDelivering() || backed_up_.has_value();
   if (has_reader && !context_.LacksSpace() && EntryBytes() < movable) return true;
-  return !context_.node.disk_low && context_.log.Status().bytes < shared_.engine_stats.bytes;
+  return !context_.space.is_low() && context_.log.Status().bytes < shared_.engine_stats.bytes;
 }
 
 void LogTrimmer::ShrinkLog() {
@@ -347,7 +394,8 @@ void LogTrimmer::ShrinkLog() {
   if (shared_.phase.has_failed() || !shared_.applier.has_state()) {
     return context_.log.Rewrite(shared_.shard, [] {});
   }
-  const LogIndex spareable = IsLogWorthKeeping() ? SpareableByPeers() : shared_.applied.index;
+  LogIndex spareable = context_.space.is_low() ? SpareableOnLowDisk() : shared_.applied.index;
+  if (IsLogWorthKeeping()) spareable = SpareableByPeers();
   // The log is compacted as far as possible now, because under load the engine is always behind.
   const LogIndex upto = std::min(durable_.index, spareable);
   // That is usually enough, and an early flush costs compactions. Otherwise the node calls again.
@@ -365,7 +413,7 @@ void LogTrimmer::ShrinkLog() {
 bool LogTrimmer::TakeRoomToMove(uint64_t bytes) {
   if (bytes >= kMovedBytesMax) return false;
   if (!context_.LacksSpace() || bytes < kMovedBytesMax / 64) return true;
-  return !IsFlushing() && context_.TakeRoomToRewrite(bytes);
+  return !IsFlushing() && context_.space.TakeRoomToRewrite(bytes);
 }
 
 }  // namespace flotilla::node

@@ -4,7 +4,9 @@
 #define FLOTILLA_NODE_REPLICA_LOG_LOG_TRIMMER_H_
 
 #include <cstdint>
+#include <map>
 #include <optional>
+#include <utility>
 
 #include "node/replica/log/memtable_budget.h"
 #include "node/replica/shared/replica_shared.h"
@@ -17,8 +19,7 @@ namespace flotilla::node {
 class LogTrimmer {
  public:
   // The log begins behind `compacted`. It keeps the entries that follow the snapshots of `sender`.
-  LogTrimmer(ReplicaShared& shared, const SnapshotSender& sender, LogIndex compacted);
-  ~LogTrimmer() { SetTombstoneBytes(0); }
+  LogTrimmer(ReplicaShared& shared, SnapshotSender& sender, LogIndex compacted);
 
   const storage::DurablePoint& durable() const { return durable_; }
   // Whether a compaction record is on its way to the disk.
@@ -36,8 +37,9 @@ class LogTrimmer {
   void ShrinkLog();
   // What RequestFlush would free; nothing while a flush is under way.
   Unflushed Flushable() const;
-  // An upper estimate, which includes a flush that is under way.
-  uint64_t UnflushedBytes() const;
+  void AddNeeds(SpaceNeeds& needs) const;
+  // The shard is about to be split.
+  void ExpectSplit();
   void RequestFlush();
   // Returns whether the next entries may be applied. Otherwise a compaction is making room for
   // them, and wakes the replica when it ends.
@@ -59,11 +61,11 @@ class LogTrimmer {
 
  private:
   void MaybeFlush();
-  std::optional<uint64_t> TightRoom() const;
-  // Whether the node's tombstones take more than 1/`parts` of a tight disk's room, and this replica
-  // has its share of them.
-  bool HasManyTombstones(uint64_t parts) const;
-  void SetTombstoneBytes(uint64_t bytes);
+  // An upper estimate, which includes a flush that is under way.
+  uint64_t UnflushedBytes() const;
+  void ReleaseBacklog();
+  // The entries up to this one are on all followers that make progress.
+  LogIndex SpareableOnLowDisk();
   bool IsFlushing() const { return flush_requested_at_ > durable_.index; }
   // Peers that keep up, or are being sent the state, need only the entries behind this one.
   LogIndex SpareableByPeers() const;
@@ -79,12 +81,14 @@ class LogTrimmer {
   bool HasFewEntries() const;
   void MaybeConfirmSize();
   void MaybeReclaimSpace();
+  // Returns whether a checkpoint makes it too costly to rewrite the tables now.
+  bool YieldToCheckpoints(bool has_many_tombstones);
   void MaybeCompactForReads();
   void RenewStats();
 
   ReplicaShared& shared_;
   ReplicaContext& context_;
-  const SnapshotSender& sender_;
+  SnapshotSender& sender_;
 
   // The engine survives a crash with at least this much.
   storage::DurablePoint durable_;
@@ -111,8 +115,13 @@ class LogTrimmer {
   // NodePacing::applied_log_bytes when it last began that.
   std::optional<uint64_t> released_at_bytes_;
 
-  // This replica's part of NodePacing::tombstone_bytes.
-  uint64_t tombstone_bytes_ = 0;
+  // While the disk is low, a leader notes since when each follower that lags has been at its match.
+  std::map<ReplicaId, std::pair<LogIndex, MonoTime>> laggards_;
+  // Identifies what keeps deleted rows on the disk: the oldest view, and a backup's checkpoint.
+  std::pair<std::optional<uint64_t>, bool> hold_{};
+  MonoTime split_expected_until_ = MonoTime::min();
+  // The other half of a split may have links to the tables.
+  bool shares_tables_ = false;
   bool is_compacting_for_reads_ = false;
   MonoTime stats_renewed_;
   SpaceWatch space_{context_.options, shared_.Now()};

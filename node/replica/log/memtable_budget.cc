@@ -41,28 +41,18 @@ void ChooseDownTo(uint64_t limit, Size size, uint64_t spared_bytes, NodeId node,
   }
 }
 
-uint64_t BudgetByDisk(const NodeOptions& options, uint64_t free_disk_bytes) {
-  return (free_disk_bytes - std::min(free_disk_bytes, options.disk_reserve_bytes)) / 4;
-}
-
 }  // namespace
 
 uint64_t UsableMemtableBudget(const NodeOptions& options, uint64_t free_disk_bytes) {
   // The log must reach back to the oldest unflushed write. Memtables are half full on average and
   // some wait longer than others, so that is up to three times what they hold.
   const uint64_t by_log = options.log.budget_bytes / 3;
-  const uint64_t by_disk = BudgetByDisk(options, free_disk_bytes);
+  const uint64_t by_disk = options.space.RoomForMemtables(free_disk_bytes);
   // If another program takes the last free space, all memtables must fit into the reserve.
   const uint64_t by_reserve =
-      std::clamp(options.disk_reserve_bytes / 4, kBaseMemtableBytes / 4, kBaseMemtableBytes);
+      std::clamp(options.space.UncountedMemtables(), kBaseMemtableBytes / 4, kBaseMemtableBytes);
   return std::min({options.memtable_budget_bytes, std::max(by_log, kBaseMemtableBytes),
                    std::max(by_disk, by_reserve)});
-}
-
-std::optional<uint64_t> RoomOnTightDisk(const NodeOptions& options, uint64_t free_disk_bytes) {
-  if (BudgetByDisk(options, free_disk_bytes) >= options.memtable_budget_bytes) return std::nullopt;
-  // The last eighth of the reserve is for other files.
-  return free_disk_bytes - std::min(free_disk_bytes, options.disk_reserve_bytes / 8);
 }
 
 std::vector<ShardId> ShardsToFlush(std::vector<Unflushed> shards, uint64_t budget_bytes,

@@ -12,7 +12,6 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <optional>
 #include <vector>
 
 #include "base/ids.h"
@@ -36,10 +35,6 @@ struct Unflushed {
 // The part of NodeOptions::memtable_budget_bytes that the log can cover, and that the disk could
 // take if all shards had to flush.
 uint64_t UsableMemtableBudget(const NodeOptions& options, uint64_t free_disk_bytes);
-
-// The free space that tables can use, if the disk is tight: if it has too little for the whole of
-// NodeOptions::memtable_budget_bytes.
-std::optional<uint64_t> RoomOnTightDisk(const NodeOptions& options, uint64_t free_disk_bytes);
 
 // Returns the shards to flush now, large ones first. Tiny memtables are spared, because tiny tables
 // multiply the work of compaction. Shards that are behind may take as much as the budget on top.

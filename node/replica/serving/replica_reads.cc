@@ -39,7 +39,8 @@ ReadReply ToReadReply(absl::StatusOr<kv::ReadResult> result, const Route& route,
 }
 
 bool WaitsForSpace(const ReplicaShared& shared) {
-  return shared.applier.waits_for_space() || shared.context.log.Status().disk_full;
+  return shared.applier.waits_for_space() || shared.context.log.Status().disk_full ||
+         shared.space.AwaitsFlush();
 }
 
 // Reads an empty page at every other replica, so that they keep the view and can take over.

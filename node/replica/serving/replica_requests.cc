@@ -2,102 +2,13 @@
 
 #include <algorithm>
 #include <functional>
-#include <span>
 #include <utility>
 #include <variant>
 
 #include "kv/command.h"
-#include "kv/redis/rewritten_bytes.h"
 #include "node/api/errors.h"
 
 namespace flotilla::node {
-
-namespace {
-
-// A rewrite of this size always passes, because the key of a delete can be as long.
-constexpr uint64_t kAsSmallAsADelete = 4 << 10;
-
-// Returns Redis commands that read the same values as the gets of both branches.
-std::vector<kv::redis::Call> GetsAmong(std::span<const kv::SimpleOperation> then,
-                                       std::span<const kv::SimpleOperation> otherwise = {}) {
-  kv::redis::Call gets{.is_transaction = true};
-  for (const auto& branch : {then, otherwise}) {
-    for (const kv::SimpleOperation& operation : branch) {
-      if (const auto* read = std::get_if<kv::ReadKey>(&operation))
-        gets.commands.push_back({"get", read->key});
-    }
-  }
-  return kv::redis::RewritesBySlot(gets);
-}
-
-// The coordinator measures the answer of a transaction across shards. One within the shard commits
-// at once, and so must be measured beforehand.
-std::vector<kv::redis::Call> CallsToMeasure(const kv::Command& command,
-                                            const sharding::SlotRange& owned) {
-  const kv::Operation& operation = command.operation;
-  if (const auto* call = std::get_if<kv::redis::Call>(&operation))
-    return kv::redis::RewritesBySlot(*call);
-  if (const auto* batch = std::get_if<kv::Batch>(&operation)) return GetsAmong(batch->operations);
-  if (const auto* txn = std::get_if<kv::Txn>(&operation))
-    return GetsAmong(txn->then, txn->otherwise);
-  const auto* const begin = std::get_if<kv::BeginTxn>(&operation);
-  const auto is_owned = [&owned](sharding::SlotRange slots) { return owned.Contains(slots.last); };
-  if (begin == nullptr || !std::ranges::all_of(begin->body.Slots(), is_owned)) return {};
-  if (!begin->body.operations.empty() && command.identity.session.has_value())
-    return GetsAmong(begin->body.operations);
-  return kv::redis::RewritesBySlot(begin->body.call);
-}
-
-bool HasRedisCommands(const kv::Operation& operation) {
-  const auto* const begin = std::get_if<kv::BeginTxn>(&operation);
-  return begin != nullptr ? !begin->body.call.commands.empty()
-                          : std::holds_alternative<kv::redis::Call>(operation);
-}
-
-bool StoresGetsInSession(const kv::Command& command, std::span<const kv::redis::Call> to_measure) {
-  if (!command.identity.session.has_value()) return false;
-  if (const auto* begin = std::get_if<kv::BeginTxn>(&command.operation))
-    return !GetsAmong(begin->body.operations).empty();
-  return !HasRedisCommands(command.operation) && !to_measure.empty();
-}
-
-// Adds up the values that a delete only compares or looks for, if they are longer than any key.
-// They could fill the log faster than it is trimmed, and leave no room for the flush that frees it.
-uint64_t BytesOfLongOperands(const kv::Command& command, const kv::Limits& limits) {
-  if (command.keyspace == kv::kSystemKeyspace) return 0;
-  uint64_t bytes = 0;
-  const auto add = [&](const std::string& operand) {
-    if (operand.size() > limits.max_key_bytes) bytes += operand.size();
-  };
-  const auto add_all = [&](std::span<const kv::Condition> conditions, const kv::redis::Call& call) {
-    for (const kv::Condition& condition : conditions) add(condition.value);
-    for (const kv::redis::Words& words : call.commands) {
-      // BytesRewrittenBy counts the member of a move.
-      if (!words.empty() && words[0] != "smove") std::ranges::for_each(words, add);
-    }
-  };
-  if (const auto* call = std::get_if<kv::redis::Call>(&command.operation)) add_all({}, *call);
-  if (const auto* txn = std::get_if<kv::Txn>(&command.operation)) add_all(txn->conditions, {});
-  if (const auto* begin = std::get_if<kv::BeginTxn>(&command.operation))
-    add_all(begin->body.conditions, begin->body.call);
-  if (const auto* prepare = std::get_if<kv::PrepareTxn>(&command.operation))
-    add_all(prepare->body.conditions, prepare->body.call);
-  return bytes;
-}
-
-// A transaction that has waited for a leader must not reach the log without a coordinator.
-void TakeStepsAfterElection(PendingWrites& writes, Transactions& txns) {
-  for (PendingWrite& write : writes.TakeWaiting()) {
-    kv::LazyCommand command(View(write.request.command));
-    if (command.handling().queue == kv::LeaderQueue::kTransactions && !write.handles_locks) {
-      txns.Take(std::move(write), std::move(command.Decoded()));
-    } else {
-      writes.Add(std::move(write));
-    }
-  }
-}
-
-}  // namespace
 
 ReplicaRequests::ReplicaRequests(ReplicaShared& shared, uint64_t seed,
                                  std::optional<MonoTime> split_at)
@@ -107,6 +18,8 @@ ReplicaRequests::ReplicaRequests(ReplicaShared& shared, uint64_t seed,
       locks_(context_.env.clock, context_.env.authorizer,
              std::bind_front(&ReplicaWrites::Add, &writes_)),
       txns_(MakeTxnContext(), Random(~seed)),
+      low_disk_(shared, std::bind_front(&ReplicaRequests::Queue, this),
+                std::bind_front(&ReplicaRequests::Read, this)),
       load_(shared.Now()),
       meter_(Random(seed).Split(), /*samples=*/false, shared.Now()) {}
 
@@ -124,10 +37,7 @@ TxnContext ReplicaRequests::MakeTxnContext() {
           .request_turn = [this] { shared_.RequestTurn(); },
           .propose = std::bind_front(&ReplicaWrites::Add, &writes_),
           .read_again = read_again,
-          .take_room =
-              [this](uint64_t bytes) {
-                return context_.node.disk_low ? TakeRoomToRewrite(bytes) : std::nullopt;
-              }};
+          .take_room = [this](uint64_t bytes) { return low_disk_.TakeRoomToRewrite(bytes); }};
 }
 
 // These checks need only local knowledge. The state machine checks ownership again, per command.
@@ -146,91 +56,36 @@ std::optional<Error> ReplicaRequests::Refuse(const RequestContext& context,
 void ReplicaRequests::Write(PendingWrite write, kv::LazyCommand& command) {
   const WriteRequest& request = write.request;
   std::optional<Error> refusal = Refuse(request.context, request.target);
+  const bool minds_space = shared_.IsLeader() && low_disk_.IsInForce();
+  if (!refusal.has_value() && minds_space) refusal = low_disk_.Refuse(command);
   if (!refusal.has_value() && shared_.IsLeader()) {
-    const bool full = context_.log.Status().disk_full || shared_.applier.waits_for_space();
-    if (full || (context_.node.disk_low && command.NeedsSpace())) {
-      refusal = DiskFull();
-    } else if (context_.log.Status().overloaded) {
+    if (context_.log.Status().overloaded) {
       refusal = Overloaded("the log's disk is behind");
     } else if (writes_.IsBackedUp()) {
       refusal = Overloaded("the storage engine is behind with its compactions");
     }
-    const bool is_overloaded = refusal.has_value() && refusal->reason == Reason::kOverloaded;
-    if (is_overloaded && command.handling().passes_overload) refusal.reset();
+    if (refusal.has_value() && command.handling().passes_overload) refusal.reset();
   }
   if (refusal.has_value()) return write.Answer({.error = *std::move(refusal), .result = {}});
-  if (context_.node.disk_low && shared_.IsLeader())
-    return AdmitOnLowDisk(std::move(write), command);
+  if (minds_space) return low_disk_.Admit(std::move(write), command);
   Queue(std::move(write), command);
 }
 
-// On a low disk, a write that sets expiries or reads waits for a look at its keys. A MULTI or a
-// transaction across slots that only reads leaves its session, which would store the answer.
-void ReplicaRequests::AdmitOnLowDisk(PendingWrite write, kv::LazyCommand& command) {
-  absl::StatusOr<kv::Command>& decoded = command.Decoded();
-  if (!decoded.ok()) return Queue(std::move(write), command);
-  if (kv::OnlyReads(decoded->operation)) {
-    std::optional<Error> refusal = TakeRoomToRewrite(View(write.request.command).size());
-    if (refusal.has_value()) return write.Answer({.error = *std::move(refusal), .result = {}});
-    decoded->identity = {};
-    write.request.command = MakeBytes(kv::EncodeCommand(*decoded));
-    return Queue(std::move(write), command);
-  }
-  std::vector<kv::redis::Call> calls =
-      CallsToMeasure(*decoded, shared_.applied.descriptor.slot_range);
-  // Short answers pass the measurement below, but they add up in sessions and free nothing.
-  if (StoresGetsInSession(*decoded, calls)) {
-    std::optional<Error> refusal = TakeRoomToRewrite(kAsSmallAsADelete + 1);
-    if (refusal.has_value()) return write.Answer({.error = *std::move(refusal), .result = {}});
-  }
-  uint64_t bytes = BytesOfLongOperands(*decoded, shared_.applied.limits);
-  if (calls.empty()) {
-    std::optional<Error> refusal = TakeRoomToRewrite(bytes);
-    if (refusal.has_value()) return write.Answer({.error = *std::move(refusal), .result = {}});
-    return Queue(std::move(write), command);
-  }
-  // The answer to a native get repeats its key.
-  if (!HasRedisCommands(decoded->operation)) bytes = View(write.request.command).size();
-  MeasureRewrites(std::move(write), std::move(calls), bytes);
-}
-
-// The calls take turns, so that only one reply is in memory and a hopeless write stops early.
-void ReplicaRequests::MeasureRewrites(PendingWrite write, std::vector<kv::redis::Call> calls,
-                                      uint64_t bytes) {
-  const uint64_t now_ms = kv::UnixMillis(context_.env.clock.WallNow());
-  PendingRead read;
-  read.request.context.principal = kNodePrincipal;
-  read.request.context.deadline = write.request.context.deadline;
-  read.request.level = ReadLevel::kStale;
-  read.request.read.keyspace = kv::KeyspaceOf(View(write.request.command));
-  read.request.read.operation = kv::redis::TrialReadFor(calls.back(), now_ms);
-  // Every read is answered, and one that outlasts the replica gets an error.
-  read.done = [this, now_ms, bytes, left = std::move(calls),
-               held = std::move(write)](ReadReply reply) mutable {
-    if (!reply.error.ok()) return held.Answer({.error = std::move(reply.error), .result = {}});
-    std::vector<kv::redis::Reply> replies;
-    for (std::optional<kv::Row>& row : reply.result.rows) replies.push_back(std::move(row->value));
-    const std::optional<uint64_t> more = kv::redis::BytesRewrittenBy(left.back(), replies, now_ms);
-    if (!more.has_value()) return held.Answer({.error = DiskFull(), .result = {}});
-    bytes += *more;
-    left.pop_back();
-    if (!left.empty() && bytes <= std::max(kAsSmallAsADelete, context_.node.rewrite_bytes_max)) {
-      return MeasureRewrites(std::move(held), std::move(left), bytes);
+// A write that has waited for a leader must not get past the rules for a low disk, and a
+// transaction must not reach the log without a coordinator.
+void ReplicaRequests::AdmitAfterElection() {
+  const bool minds_space = low_disk_.IsInForce();
+  for (PendingWrite& write : writes_.pending().TakeWaiting()) {
+    kv::LazyCommand command(View(write.request.command));
+    const bool is_step = command.handling().queue == kv::LeaderQueue::kTransactions;
+    if (minds_space && !write.handles_locks && (is_step || command.NeedsSpace())) {
+      Write(std::move(write), command);
+    } else if (is_step && !write.handles_locks) {
+      txns_.Take(std::move(write), std::move(command.Decoded()));
+    } else {
+      writes_.Add(std::move(write));
     }
-    std::optional<Error> refusal = TakeRoomToRewrite(bytes);
-    if (refusal.has_value()) return held.Answer({.error = *std::move(refusal), .result = {}});
-    kv::LazyCommand admitted(View(held.request.command));
-    Queue(std::move(held), admitted);
-  };
-  Read(std::move(read));
-}
-
-// A few bytes of command can write a whole value again, and so take the room that deletes need.
-std::optional<Error> ReplicaRequests::TakeRoomToRewrite(uint64_t bytes) {
-  if (bytes <= kAsSmallAsADelete) return std::nullopt;
-  if (bytes > context_.node.rewrite_bytes_max) return DiskFull();
-  if (context_.TakeRoomToRewrite(bytes)) return std::nullopt;
-  return Overloaded("the disk is nearly full, so large requests are admitted slowly");
+  }
 }
 
 void ReplicaRequests::Queue(PendingWrite write, kv::LazyCommand& command) {
@@ -247,8 +102,8 @@ void ReplicaRequests::Queue(PendingWrite write, kv::LazyCommand& command) {
       if (!decoded.ok()) return write.Answer({.error = InvalidRequest(decoded.status())});
       return locks_.Add(std::move(write), std::get<kv::Lock>(std::move(decoded->operation)));
     }
-  } else if (queue == kv::LeaderQueue::kTransactions) {
-    has_untaken_steps_ = true;
+  } else {
+    has_queued_as_follower_ = true;
   }
   writes_.Add(std::move(write));
 }
@@ -276,10 +131,7 @@ void ReplicaRequests::Read(PendingRead read) {
 }
 
 void ReplicaRequests::ProposeOrForwardWrites() {
-  if (has_untaken_steps_ && shared_.IsLeader()) {
-    has_untaken_steps_ = false;
-    TakeStepsAfterElection(writes_.pending(), txns_);
-  }
+  if (shared_.IsLeader() && std::exchange(has_queued_as_follower_, false)) AdmitAfterElection();
   txns_.Turn(writes_.pending().has_waiting());
   writes_.ProposeOrForward();
 }
@@ -373,6 +225,7 @@ void ReplicaRequests::OnDeadline() {
 
 // Returns the reason that a caller gets at its deadline.
 std::string_view ReplicaRequests::WhyWaiting() const {
+  if (shared_.space.AwaitsFlush()) return "the disk is full, and a flush has yet to make room";
   if (shared_.HasLeader() && shared_.AwaitsFirstTick()) {
     return "the shard's new leader has yet to find out which keys have expired";
   }

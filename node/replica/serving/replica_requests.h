@@ -13,6 +13,7 @@
 
 #include "kv/command.h"
 #include "node/replica/serving/load_meter.h"
+#include "node/replica/serving/low_disk_admission.h"
 #include "node/replica/serving/replica_reads.h"
 #include "node/replica/serving/replica_writes.h"
 #include "node/replica/shared/replica_shared.h"
@@ -47,6 +48,7 @@ class ReplicaRequests {
   void FailAll(const Error& error);
 
   ReplicaWrites& writes() { return writes_; }
+  LowDiskAdmission& low_disk() { return low_disk_; }
   ReplicaReads& reads() { return reads_; }
   const ReplicaReads& reads() const { return reads_; }
   const Transactions& transactions() const { return txns_; }
@@ -58,10 +60,7 @@ class ReplicaRequests {
 
  private:
   std::optional<Error> Refuse(const RequestContext& context, const Target& target) const;
-  void AdmitOnLowDisk(PendingWrite write, kv::LazyCommand& command);
-  // Adds what the calls would write again to `bytes`, and queues the write if there is room.
-  void MeasureRewrites(PendingWrite write, std::vector<kv::redis::Call> calls, uint64_t bytes);
-  std::optional<Error> TakeRoomToRewrite(uint64_t bytes);
+  void AdmitAfterElection();
   void Queue(PendingWrite write, kv::LazyCommand& command);
   TxnContext MakeTxnContext();
   void CountServed(LoadMeter::SlotOf slot_of);
@@ -76,9 +75,10 @@ class ReplicaRequests {
   LeaseLockQueues locks_;
   uint64_t locks_shard_version_ = 0;  // as of the last batch that was applied
   Transactions txns_;
-  // As a follower, the replica has queued a write that a leader would pass to `txns_`.
-  bool has_untaken_steps_ = false;
+  // As a follower, the replica has queued writes that a leader would have examined.
+  bool has_queued_as_follower_ = false;
   ReplicaReads reads_{shared_, txns_.waiters()};
+  LowDiskAdmission low_disk_;
 
   RequestRate load_;
   // Counts only while this replica leads.

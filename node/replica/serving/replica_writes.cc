@@ -60,7 +60,7 @@ void ReplicaWrites::Tick() {
   const HostState& node = context_.node;
   if (limit == 0 || shared_.IsLeader() || !shared_.HasLeader()) return;
   // Slower writes would not help a disk that is full or faulty.
-  if (node.disk_low || node.disk_health.status().condition != DiskCondition::kOk) return;
+  if (context_.space.is_low() || node.disk_health.status().condition != DiskCondition::kOk) return;
   if (node.cluster_version >= kv::kVersionWithWriteLimits &&
       node.ticks % kTicksBetweenWriteLimits == 0) {
     context_.Send(shared_.core.leader().node, WriteLimit{shared_.shard, shared_.self, limit});
@@ -102,11 +102,14 @@ void ReplicaWrites::ProposeWaiting() {
   const MonoTime now = shared_.Now();
   const WallTime log_time = context_.env.clock.WallNow();
   while (writes_.has_waiting() && throttle_.MayPropose()) {
+    const uint64_t room = shared_.space.RoomForEntries();
+    if (room == 0) return;
     const size_t waiting_bytes = writes_.waiting_bytes();
     const std::optional<kv::Elapsed> logged = ElapsedToLog(now, log_time);
     // Each tick of the node brings another try.
     if (!logged.has_value()) return;
-    std::vector<PendingWrite> batch = writes_.TakeBatch(context_.options.max_entry_bytes);
+    std::vector<PendingWrite> batch =
+        writes_.TakeBatch(std::min<uint64_t>(context_.options.max_entry_bytes, room));
     std::vector<std::string_view> commands;
     commands.reserve(batch.size());
     for (const PendingWrite& write : batch) commands.push_back(View(write.request.command));
@@ -118,6 +121,7 @@ void ReplicaWrites::ProposeWaiting() {
       return;
     }
     throttle_.OnProposed(waiting_bytes - writes_.waiting_bytes());
+    shared_.space.OnAccepted(waiting_bytes - writes_.waiting_bytes());
     clock_.OnProposed(clock_.ElapsedAt(now));
     context_.metrics.entries_proposed.Add();
     context_.metrics.commands_proposed.Add(batch.size());

@@ -29,6 +29,7 @@
 #include "node/requests/retry_queue.h"
 #include "node/state/data_dir.h"
 #include "node/state/disk_health.h"
+#include "node/state/disk_space.h"
 #include "node/state/retired_states.h"
 #include "node/state/space_reclaimer.h"
 #include "node/transfer/byte_rate.h"
@@ -55,15 +56,6 @@ struct HostState {
   size_t replicas = 0;
   // The node may write and send the formats up to this version (docs/upgrades.md). It only rises.
   uint32_t cluster_version = 1;
-  // As of the last check.
-  uint64_t free_disk_bytes = 0;
-  // The part of it that the balancer may plan to fill with copies of shards.
-  uint64_t room_for_balancer_bytes = 0;
-  // Less than NodeOptions::disk_reserve_bytes is free.
-  bool disk_low = false;
-  // While it is, changes of expiry and moves within the log may write this many bytes between two
-  // checks.
-  uint64_t rewrite_bytes_max = 0;
   DiskHealth disk_health{};
   PeerClocks peer_clocks{};
   // The cluster's settings as they apply on this node (ClusterMetadata::Settings).
@@ -93,14 +85,10 @@ struct NodePacing {
   RequestBudget lock_waiters;
   // What this turn has left of NodeOptions::in_place_bytes.
   size_t in_place_bytes = 0;
-  // What the replicas have taken of HostState::rewrite_bytes_max since the last check.
-  uint64_t rewritten_bytes = 0;
   // The next resting replica may flush at this time.
   MonoTime next_idle_flush{};
   // The size of the entries that all replicas have applied since the node's start.
   uint64_t applied_log_bytes = 0;
-  // The tombstones that all replicas have written to a tight disk, and have yet to compact.
-  uint64_t tombstone_bytes = 0;
 };
 
 struct ReplicaContext {
@@ -114,6 +102,7 @@ struct ReplicaContext {
 
   // Its disk.
   const DataDir& dir;
+  DiskSpace& space;
   storage::Log& log;
   RetiredStates& retired;
   SpaceReclaimer& reclaimer;
@@ -137,18 +126,9 @@ struct ReplicaContext {
     return dir.GenerationPath(shard, generation);
   }
   // Whether writes are refused for want of space.
-  bool LacksSpace() const { return node.disk_low || log.Status().disk_full; }
+  bool LacksSpace() const { return space.is_low() || log.Status().disk_full; }
   // The free space that a snapshot or a split may take.
-  uint64_t RoomForCopies() const {
-    return node.free_disk_bytes -
-           std::min(node.free_disk_bytes, options.BytesThatCopiesLeaveFree());
-  }
-  // Takes bytes of HostState::rewrite_bytes_max. Returns false if too few are left.
-  bool TakeRoomToRewrite(uint64_t bytes) {
-    if (pacing.rewritten_bytes + bytes > node.rewrite_bytes_max) return false;
-    pacing.rewritten_bytes += bytes;
-    return true;
-  }
+  uint64_t RoomForCopies() const { return space.RoomForCopies(); }
   // Refuses an encoded command or a read that the cluster's version lacks.
   template <typename Request>
   std::optional<Error> RefuseIfTooNew(const Request& request) const {

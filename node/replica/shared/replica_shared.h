@@ -1,6 +1,7 @@
 // What all parts of one replica look at: its consensus core and its applied state. Replica owns it.
 // Only Replica and SnapshotInstaller assign to its fields, except that LogTrimmer renews
-// `engine_stats`, and HistoryCheck extends `copy_history`.
+// `engine_stats`, HistoryCheck extends `copy_history`, and whoever takes space records it in
+// `space`.
 #ifndef FLOTILLA_NODE_REPLICA_SHARED_REPLICA_SHARED_H_
 #define FLOTILLA_NODE_REPLICA_SHARED_REPLICA_SHARED_H_
 
@@ -64,6 +65,7 @@ struct ReplicaShared {
   // applied.index equals core.applied(), except while a snapshot is being installed.
   kv::AppliedState applied;
   storage::EngineStats engine_stats;
+  ReplicaSpace space{context.space};
   // Counts the fields of hashes in all batches so far.
   uint64_t fields_written = 0;
   // The latest batch began at this time.

@@ -21,7 +21,7 @@ FLOTILLA_LIMIT(Duration, kFirstPatience, 1500ms, 750ms);
 
 absl::Status CheckSpace(Disk& disk, const NodeOptions& options, uint64_t bytes) {
   FLOTILLA_ASSIGN_OR_RETURN(const uint64_t free, disk.FreeBytes(options.data_dir));
-  const uint64_t needed = bytes + options.BytesThatCopiesLeaveFree();
+  const uint64_t needed = bytes + options.space.copies;
   if (free >= needed) return absl::OkStatus();
   return absl::ResourceExhaustedError("the disk is full: " + std::to_string(free) +
                                       " bytes free, " + std::to_string(needed) + " needed");

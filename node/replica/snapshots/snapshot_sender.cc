@@ -43,7 +43,8 @@ SnapshotSender::~SnapshotSender() {
 
 void SnapshotSender::Start(const raft::SnapshotRequest& request) {
   const auto backoff = backoffs_.find(request.to.replica);
-  if (backoff != backoffs_.end() && context_.env.clock.Now() < backoff->second.until) {
+  const MonoTime now = context_.env.clock.Now();
+  if (now < postponed_until_ || (backoff != backoffs_.end() && now < backoff->second.until)) {
     // The core asks again after the next heartbeat.
     return finished_(request.to, request.term, /*ok=*/false, LogIndex());
   }
@@ -341,6 +342,11 @@ void SnapshotSender::PauseAll() {
 
 void SnapshotSender::AbortAll() {
   while (!transfers_.empty()) Finish(transfers_.begin()->first, /*ok=*/false);
+}
+
+void SnapshotSender::Postpone(MonoTime until) {
+  postponed_until_ = until;
+  AbortAll();
 }
 
 LearnerProgress SnapshotSender::ProgressTo(const raft::Member& member) const {

@@ -61,6 +61,8 @@ class SnapshotSender {
   void PauseAll();
   // Ends all transfers permanently.
   void AbortAll();
+  // Likewise, and begins no other before that time, because checkpoints hold disk space.
+  void Postpone(MonoTime until);
 
   // The progress of the transfer to that member, in bytes; 0 of 0 if there is none.
   LearnerProgress ProgressTo(const raft::Member& member) const;
@@ -140,6 +142,7 @@ class SnapshotSender {
   std::map<uint64_t, Transfer> transfers_;
   // For the members whose last transfer has failed.
   std::map<ReplicaId, Backoff> backoffs_;
+  MonoTime postponed_until_ = MonoTime::min();
   Lifetime lifetime_;
 };
 

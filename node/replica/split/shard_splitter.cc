@@ -135,6 +135,7 @@ LogIndex ShardSplitter::PrepareSplit(const SplitPreparationRequest& request) {
   // The halves share their tables, which are freed only when both have rewritten them. If one half
   // filled the disk first, neither could flush or compact again.
   if (context_.RoomForCopies() <= shared_.engine_stats.bytes) return LogIndex();
+  trimmer_.ExpectSplit();
   trimmer_.EnsureFlushed(std::min(request.flush_upto, shared_.applied.index));
   // A request may come long after the split, or before this member has come as far as the leader.
   const bool fits = request.shard_version == shared_.applied.descriptor.version;

@@ -78,7 +78,7 @@ class Bootstrap : public std::enable_shared_from_this<Bootstrap> {
     // Refuse a new replica on a nearly full disk.
     FLOTILLA_ASSIGN_OR_RETURN(const uint64_t free,
                               context_.env.disk.FreeBytes(context_.options.data_dir));
-    if (free < context_.options.BytesThatCopiesLeaveFree()) {
+    if (free < context_.options.space.copies) {
       return absl::ResourceExhaustedError("the disk is full: " + std::to_string(free) +
                                           " bytes free");
     }

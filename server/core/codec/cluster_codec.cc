@@ -235,6 +235,8 @@ void EncodeStatus(const node::NodeStatus& status, v1::GetClusterStatusResponse* 
   out->set_disk_full(status.log.disk_full);
   out->set_disk_hung(status.disk.condition == node::DiskCondition::kHung);
   out->set_disk_slow(status.disk.condition == node::DiskCondition::kSlow);
+  out->set_disk_out_of_inodes(status.disk.lacks_inodes);
+  out->set_disk_write_error(status.disk.write_error);
   for (const storage::KeptReplica& kept : status.kept) {
     v1::KeptReplica* const one = out->add_kept_replicas();
     one->set_shard_id(PublicIdOf(kept.description.shard));

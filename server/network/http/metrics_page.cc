@@ -122,6 +122,8 @@ void WriteNode(PrometheusWriter& writer, const StatusReport& report) {
              "Whether writes are refused because the disk is full.", status.log.disk_full ? 1 : 0);
   WriteGauge(writer, "flotilla_disk_hung", "Whether writes to the disk do not return.",
              status.disk.condition == node::DiskCondition::kHung ? 1 : 0);
+  WriteGauge(writer, "flotilla_disk_unwritable", "Whether the disk refuses all writes.",
+             status.disk.write_error.empty() ? 0 : 1);
   WriteGauge(writer, "flotilla_disk_slow", "Whether the disk is much slower than the peers' disks.",
              status.disk.condition == node::DiskCondition::kSlow ? 1 : 0);
   WriteGauge(writer, "flotilla_disk_sync_seconds", "Median time of a small write and its sync.",

@@ -267,6 +267,17 @@ TEST_F(ClusterHealthTest, AVoterOnAFullDiskCannotStandInForAnother) {
   EXPECT_EQ(cluster_.health().failures_tolerated, 0u);
 }
 
+TEST_F(ClusterHealthTest, ALackOfInodesIsNamed) {
+  cluster_.nodes[1].disk_full = cluster_.nodes[1].disk_out_of_inodes = true;
+  EXPECT_THAT(Problems(), ElementsAre(HasSubstr("run out of inodes")));
+}
+
+TEST_F(ClusterHealthTest, ADiskThatRefusesWritesIsNamedWithItsError) {
+  cluster_.nodes[1].disk_write_error = "Read-only file system";
+  EXPECT_THAT(Problems(), ElementsAre(HasSubstr("node 2 refuses all writes (Read-only file")));
+  EXPECT_EQ(cluster_.health().failures_tolerated, 0u);
+}
+
 TEST_F(ClusterHealthTest, AHungDiskIsNamedAndItsVotersDoNotCount) {
   cluster_.nodes[1].disk_hung = true;
   cluster_.nodes[1].ready = false;

@@ -1,5 +1,6 @@
 """What works on a full disk, and how moves and splits avoid filling one."""
 
+import contextlib
 import os
 import pathlib
 import subprocess
@@ -147,6 +148,45 @@ def test_deletes_make_room_on_a_disk_that_the_node_has_filled(
     for number in range(count):
         wait_until(lambda number=number: wire("del", number) == b":1\r\n", "it takes a delete")
     wait_until(lambda: wire("set", "k", "v") == b"+OK\r\n", "it takes writes")
+
+
+@as_root
+@pytest.mark.parametrize("is_filled_by_others", [False, True])
+def test_the_defaults_suit_a_small_volume(
+        start_small: StartSmall, is_filled_by_others: bool) -> None:
+    _, disk, port = start_small(150)
+    wire = Wire(port)
+    count = 0
+    while (reply := wire("set", count, os.urandom(100_000))) == b"+OK\r\n":
+        count += 1
+    assert reply.startswith(b"-OOM") and count > 400
+    if is_filled_by_others:
+        fill(disk)
+    for number in range(count):
+        wait_until(lambda number=number: wire("del", number) == b":1\r\n", "it takes a delete")
+    wait_until(lambda: wire("set", "k", "v") == b"+OK\r\n", "it takes writes")
+
+
+@as_root
+def test_a_disk_without_inodes_serves_deletes_and_is_named(
+        program: pathlib.Path, start_small: StartSmall, tmp_path: pathlib.Path) -> None:
+    node, disk, _ = start_small(600)
+    put(node, 0)
+    wait_until((node.data / "reserved").exists, "it has a reserve")
+    subprocess.run(["mount", "-o", "remount,nr_inodes=1000", disk], check=True)
+    others = [disk / f"other{number}" for number in range(os.statvfs(disk).f_favail)]
+    with contextlib.suppress(OSError):
+        for file in others:
+            file.touch()
+    wait_until(lambda: is_refused(node), "it is full")
+    assert "inodes" in Shell(program, node, tmp_path).run("! flotilla cluster health").stdout
+    node.kill()
+    node.start()
+    assert get(node, 0) == VALUE
+    node.kv.Delete(api.kv.DeleteRequest(key=key(0)), timeout=10)
+    for file in others:
+        file.unlink(missing_ok=True)
+    retry(lambda: put(node, 1))
 
 
 @as_root

@@ -237,6 +237,19 @@ TEST(GoldenFormats, ReportsOfABadDisk) {
   EXPECT_EQ(std::get<MetadataReport>(items.at(1)), report);
 }
 
+TEST(GoldenFormats, AReportOfAFullDisk) {
+  const DiskReport report{.sync_time = std::chrono::milliseconds(200), .lacks_space = true};
+  EnvelopeWriter writer;
+  writer.Add(report, kGoldenTime);
+  const std::string bytes = writer.Take(5);
+  EXPECT_EQ(tests::ToHex(bytes), tests::ToHex(tests::ReadGoldenFile("disks/full.hex")));
+  std::vector<PeerItem> items;
+  ASSERT_TRUE(ReadEnvelope(bytes, kGoldenTime, [&](PeerItem item) {
+                items.push_back(std::move(item));
+              }).ok());
+  EXPECT_EQ(std::get<DiskReport>(items.at(0)), report);
+}
+
 TEST(GoldenFormats, AWriteLimitAndAReportWithSizes) {
   ShardReport shard;
   shard.claim.descriptor = {.shard = ShardId(7), .slot_range = {}, .version = 2};

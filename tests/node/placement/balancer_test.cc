@@ -211,7 +211,7 @@ TEST(NodeBalancer, StepsThatAreRequestedAtOnceDoNotCountOnTheSameRoom) {
   constexpr uint64_t kShardBytes = 500'000;
   NodeRig rig(4, 3, 3, [](NodeOptions& options) {
     options.initial_shards = 2;
-    options.disk_reserve_bytes = kReserveBytes;
+    options.space = SpaceLimits(kReserveBytes);
   });
   rig.StartAll();
   ASSERT_TRUE(Registered(rig, 1, 3));
@@ -379,7 +379,7 @@ TEST(NodeBalancer, AShardIsSplitOnlyOnceAllItsNodesHaveRoom) {
   NodeRig rig(1, 3, 3, [](NodeOptions& options) {
     Balanced(1)(options);
     options.split_bytes = 1'500'000;
-    options.disk_reserve_bytes = 0;
+    options.space = SpaceLimits(0);
   });
   rig.StartAll();
   ASSERT_TRUE(rig.AwaitLeader());

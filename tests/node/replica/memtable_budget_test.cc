@@ -105,9 +105,9 @@ TEST(MemtableBudget, ShrinksWithTheLogAndTheFreeSpace) {
   NodeOptions options;
   options.memtable_budget_bytes = kLargeBudget;
   EXPECT_EQ(UsableMemtableBudget(options, 10'000 * kMiB), kLargeBudget);
-  EXPECT_EQ(UsableMemtableBudget(options, options.disk_reserve_bytes + 400 * kMiB), 100 * kMiB);
+  EXPECT_EQ(UsableMemtableBudget(options, options.space.writes + 400 * kMiB), 100 * kMiB);
   EXPECT_EQ(UsableMemtableBudget(options, 0), kBaseMemtableBytes);
-  options.disk_reserve_bytes = 32 * kMiB;
+  options.space = SpaceLimits(32 * kMiB);
   EXPECT_EQ(UsableMemtableBudget(options, 0), 8 * kMiB);
   options.log.budget_bytes = 300 * kMiB;
   EXPECT_EQ(UsableMemtableBudget(options, 10'000 * kMiB), 100 * kMiB);

@@ -400,7 +400,7 @@ TEST(SnapshotLimits, ASnapshotThatDoesNotFitIsNotSentAndIsOfferedRarely) {
   simulation::SimDisk& disk = rig.machine(follower).disk();
   const auto run_with_room = [&](uint64_t bytes, Duration time) {
     const auto keep_room = [&] {
-      disk.SetCapacity(disk.UsedBytes() + NodeOptions().disk_reserve_bytes / 2 + bytes);
+      disk.SetCapacity(disk.UsedBytes() + NodeOptions().space.copies + bytes);
       return false;
     };
     rig.RunUntil(keep_room, time);

@@ -98,7 +98,7 @@ TEST(NodeSplit, WaitsUntilAMajorityHasRoomToRewriteTheShard) {
   const auto splits_with_room = [&](uint64_t bytes) {
     for (const uint64_t id : {1, 2}) {
       simulation::SimDisk& disk = rig.machine(id).disk();
-      disk.SetCapacity(disk.UsedBytes() + NodeOptions().disk_reserve_bytes / 2 + bytes);
+      disk.SetCapacity(disk.UsedBytes() + NodeOptions().space.copies + bytes);
     }
     return rig.RunUntil([&] { return rig.LeaderOf(kChild) != 0; }, seconds(5));
   };

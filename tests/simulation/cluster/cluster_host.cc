@@ -8,8 +8,8 @@
 #include <variant>
 
 #include "kv/metadata/metadata.h"
+#include "storage/disks/reserved_disk.h"
 #include "tests/simulation/cluster/oracle/watched_transport.h"
-#include "tests/simulation/machine/sim_leveldb.h"
 
 namespace flotilla::simulation {
 
@@ -163,13 +163,17 @@ void ClusterHost::Start(NodeIndex node) {
         if (options_.checks_messages) oracle_.OnSent(node, bytes);
         events_.sent(node, bytes);
       });
-  const storage::MapEngineWorld ports{.disk = machine.disk(),
+  if (options_.has_reserve) {
+    process.reserved_disk = std::make_unique<storage::ReservedDisk>(machine.disk(), "/data/RESERVE",
+                                                                    options_.node.space.reserve);
+  }
+  const storage::MapEngineWorld ports{.disk = DiskOf(node),
                                       .clock = &machine.clock(),
                                       .executor = &machine.executor(),
                                       .on_fatal = on_fatal,
                                       .healed = &engines_healed_};
   process.engines = oracle_.Watch(
-      node, options_.real_leveldb ? NewSimLevelDB(world_, ports)
+      node, options_.real_leveldb ? NewSimLevelDB(world_, ports, options_.scaled_leveldb)
                                   : std::make_unique<storage::MapEngineSource>(
                                         options_.engine, ports, machine.ProcessRandom().Split()));
   node::NodeOptions options = OptionsOf(node);
@@ -181,6 +185,11 @@ void ClusterHost::Start(NodeIndex node) {
   process.server = SimServer::Create(world_, machine, *process.core);
   OpenFrontDoor(node);
   events_.started(node);
+}
+
+Disk& ClusterHost::DiskOf(NodeIndex node) const {
+  if (options_.has_reserve) return *processes_[node].reserved_disk;
+  return machines_[node]->disk();
 }
 
 absl::Status ClusterHost::StartCore(NodeIndex node, const node::NodeOptions& options) {
@@ -208,7 +217,7 @@ absl::Status ClusterHost::StartCore(NodeIndex node, const node::NodeOptions& opt
           .clock = machine.clock(),
           .executor = machine.executor(),
           .sequences = machine.sequences(),
-          .disk = machine.disk(),
+          .disk = DiskOf(node),
           .engines = events_.damage_rows ? *process.damaged_engines : *process.engines,
           .transport = *process.watched_transport,
           .logger = *process.logger,

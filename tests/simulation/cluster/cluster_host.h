@@ -22,6 +22,7 @@
 #include "tests/simulation/cluster/oracle/watched_engine.h"
 #include "tests/simulation/cluster/oracle/watched_node.h"
 #include "tests/simulation/cluster/sim_server.h"
+#include "tests/simulation/machine/sim_leveldb.h"
 #include "tests/simulation/machine/sim_machine.h"
 #include "tests/simulation/machine/sim_network.h"
 #include "tests/simulation/machine/sim_transport.h"
@@ -40,6 +41,9 @@ struct ClusterHostOptions {
   node::NodeOptions node;
   storage::MapEngineOptions engine;
   bool real_leveldb = false;  // in place of the map that `engine` describes
+  const storage::LevelDBOptions* scaled_leveldb = nullptr;  // see NewSimLevelDB
+  // Whether a node keeps a reserve on its disk, as flotillad does.
+  bool has_reserve = false;
   server::CoreOptions server;
   // Whether the oracle reads every message between nodes. It compares applied states either way.
   bool checks_messages = true;
@@ -131,11 +135,13 @@ class ClusterHost {
     std::unique_ptr<server::ServerCore> core;
     std::unique_ptr<BackgroundPool> pool;
     std::unique_ptr<SimFrontDoor> front_door;
+    std::unique_ptr<Disk> reserved_disk;
     WatchedNode* node = nullptr;  // the core owns it
     bool stopping = false;
   };
 
   node::NodeOptions OptionsOf(NodeIndex node) const;
+  Disk& DiskOf(NodeIndex node) const;
   absl::Status StartCore(NodeIndex node, const node::NodeOptions& options);
   void OnDeath(NodeIndex node);
   void OpenFrontDoor(NodeIndex node);

@@ -35,7 +35,7 @@ struct ServerWithCallers {
     options.initial_nodes = 1;
     options.node.initial_shards = 2;
     options.node.log.segment_bytes = 64 << 10;
-    options.node.disk_reserve_bytes = 0;
+    options.node.space = node::SpaceLimits(0);
     options.machine.work_delay_mean = std::chrono::microseconds(100);
     return options;
   }

@@ -381,8 +381,15 @@ void Nemesis::DiskErrors(Random& random) {
   const uint32_t read_error = chance(1'500);
   const uint32_t write_error = chance(500);
   const uint32_t sync_error = chance(500);
-  if (!world_.faults.Begin(Name("disk errors on", node))) return;
+  const bool is_read_only = random.Chance(1, 6);
+  if (!world_.faults.Begin(Name(is_read_only ? "read-only disk on" : "disk errors on", node)))
+    return;
   SimDisk& disk = world_.machines[node]->disk();
+  if (is_read_only) {
+    disk.SetReadOnly(true);
+    world_.world.After(time, EventKind::kWorld, kWorldNode, [&disk] { disk.SetReadOnly(false); });
+    return;
+  }
   disk.SetErrors(read_error, write_error, sync_error);
   world_.world.After(time, EventKind::kWorld, kWorldNode, [&disk] { disk.SetErrors(0, 0, 0); });
 }
@@ -392,10 +399,21 @@ void Nemesis::DiskFull(Random& random) {
   const Duration time = random.Exponential(options_.disk_fault_mean);
   // As often a few bytes as many kilobytes.
   const uint64_t room = random.Below(uint64_t{1} << random.Between(1, 17));
-  if (!world_.faults.Begin(Name("disk full on", node))) return;
-  SimDisk& disk = world_.machines[node]->disk();
-  disk.SetCapacity(disk.UsedBytes() + room);
-  world_.world.After(time, EventKind::kWorld, kWorldNode, [this, node] { ReturnSpace(node); });
+  const bool of_inodes = random.Chance(1, 4);
+  // The same program often runs on every machine.
+  const bool all = random.Chance(1, 5);
+  const std::string what = of_inodes ? "no inodes on" : "disk full on";
+  if (!world_.faults.Begin(all ? what + " all" : Name(what, node))) return;
+  for (NodeIndex each = 0; each < world_.machines.size(); ++each) {
+    if (!all && each != node) continue;
+    SimDisk& disk = world_.machines[each]->disk();
+    if (of_inodes) {
+      disk.SetCapacity(UINT64_MAX, disk.UsedInodes() + room % 16);
+    } else {
+      disk.SetCapacity(disk.UsedBytes() + room);
+    }
+    world_.world.After(time, EventKind::kWorld, kWorldNode, [this, each] { ReturnSpace(each); });
+  }
 }
 
 void Nemesis::ReturnSpace(NodeIndex node) {

@@ -36,8 +36,8 @@ struct NemesisOptions {
   Duration stall{};
   Duration clock{};
   // Not drawn: for worlds that have disks.
-  Duration disk_errors{};  // calls fail now and then, for a while
-  Duration disk_full{};    // for a while
+  Duration disk_errors{};  // calls fail now and then, or all writes do, for a while
+  Duration disk_full{};    // of bytes or inodes, on one machine or all, for a while
   // For worlds whose processes can end in order.
   Duration stop{};
 

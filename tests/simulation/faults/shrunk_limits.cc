@@ -42,6 +42,14 @@ ShrunkLimits::ShrunkLimits(const RunRequest& request) : choices_(ChoicesOf(reque
   }
 }
 
+ShrunkLimits::ShrunkLimits(int64_t scale) {
+  for (const LimitEntry* limit = LimitEntry::first; limit != nullptr; limit = limit->next_) {
+    if (limit->name_.find("Bytes") == std::string_view::npos || limit->usual_ < 64 << 10) continue;
+    choices_.push_back({.limit = limit, .value = std::max(limit->floor_, limit->usual_ / scale)});
+    limit->set_(choices_.back().value);
+  }
+}
+
 ShrunkLimits::~ShrunkLimits() {
   for (const Choice& choice : choices_) choice.limit->set_(choice.limit->usual_);
 }

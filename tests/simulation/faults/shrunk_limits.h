@@ -28,12 +28,14 @@ class ShrunkLimits {
 
   // Uses the request's seed, trace and skipped faults.
   explicit ShrunkLimits(const RunRequest& request);
+  // Divides every large size by `scale` instead, which keeps the product's proportions.
+  explicit ShrunkLimits(int64_t scale);
   ~ShrunkLimits();
   ShrunkLimits(const ShrunkLimits&) = delete;
   ShrunkLimits& operator=(const ShrunkLimits&) = delete;
 
  private:
-  const std::vector<Choice> choices_;
+  std::vector<Choice> choices_;
 };
 
 }  // namespace flotilla::simulation

@@ -217,6 +217,12 @@ SimDirTree SimDirTree::Clone() const {
   return copy;
 }
 
+uint64_t SimDirTree::CountNodes() const {
+  std::set<SimFileNode*> seen;
+  Walk(root_, &SimFileNode::names, seen, [](const Ptr&) {});
+  return seen.size();
+}
+
 void SimDirTree::ForEachFile(std::string_view dir,
                              const std::function<void(SimFileNode&)>& visit) const {
   const Ptr start = Find(dir);

@@ -57,6 +57,8 @@ class SimDirTree {
 
   // Every file below `dir` that can be opened now, once, in the order of the first path.
   void ForEachFile(std::string_view dir, const std::function<void(SimFileNode&)>& visit) const;
+  // The files and directories that have a name.
+  uint64_t CountNodes() const;
 
  private:
   struct Place {

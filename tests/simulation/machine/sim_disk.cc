@@ -180,10 +180,11 @@ absl::StatusOr<std::unique_ptr<File>> SimDisk::Open(const std::string& path, Ope
   if (node != nullptr && mode == OpenMode::kCreate) {
     return absl::AlreadyExistsError(path + ": exists");
   }
+  if (mode != OpenMode::kReadOnly) FLOTILLA_RETURN_IF_ERROR(CheckWritable());
   if (node == nullptr) {
     if (mode == OpenMode::kReadOnly || mode == OpenMode::kReadWrite) return NotFound(path);
     node = std::make_shared<SimFileNode>();
-    FLOTILLA_RETURN_IF_ERROR(tree_.Create(path, node));
+    FLOTILLA_RETURN_IF_ERROR(Create(path, node));
   }
   return std::make_unique<OpenFile>(*this, path, std::move(node), mode != OpenMode::kReadOnly);
 }
@@ -233,7 +234,7 @@ absl::Status SimDisk::CreateDir(const std::string& dir) {
     if (node == nullptr) {
       auto created = std::make_shared<SimFileNode>();
       created->is_dir = true;
-      FLOTILLA_RETURN_IF_ERROR(tree_.Create(part, std::move(created)));
+      FLOTILLA_RETURN_IF_ERROR(Create(part, std::move(created)));
     }
     if (end == std::string::npos) return absl::OkStatus();
   }
@@ -253,6 +254,23 @@ absl::StatusOr<uint64_t> SimDisk::FreeBytes(const std::string&) {
   return UnusedBytes();
 }
 
+absl::StatusOr<uint64_t> SimDisk::FreeInodes(const std::string&) {
+  const uint64_t inodes = options_.capacity_inodes;
+  return inodes == UINT64_MAX ? inodes : inodes - std::min(inodes, UsedInodes());
+}
+
+absl::Status SimDisk::Create(const std::string& path, SimFileNode::Ptr node) {
+  if (*FreeInodes(path) > 0) return tree_.Create(path, std::move(node));
+  ++counts_.no_space;
+  return absl::ResourceExhaustedError(path + ": no inodes left on disk");
+}
+
+absl::Status SimDisk::CheckWritable() const {
+  if (!options_.is_read_only) return absl::OkStatus();
+  ++counts_.write_errors;
+  return absl::PermissionDeniedError("read-only file system");
+}
+
 uint64_t SimDisk::UnusedBytes() const {
   return options_.capacity_bytes - std::min(options_.capacity_bytes, UsedBytes());
 }
@@ -260,7 +278,7 @@ uint64_t SimDisk::UnusedBytes() const {
 absl::StatusOr<std::unique_ptr<FileLock>> SimDisk::Lock(const std::string& path) {
   FLOTILLA_RETURN_IF_ERROR(Begin(DiskCall::kWrite));
   if (tree_.Find(path) == nullptr) {
-    FLOTILLA_RETURN_IF_ERROR(tree_.Create(path, std::make_shared<SimFileNode>()));
+    FLOTILLA_RETURN_IF_ERROR(Create(path, std::make_shared<SimFileNode>()));
   }
   if (!locks_.insert(path).second) {
     return absl::FailedPreconditionError(path + ": is locked by another process");
@@ -414,6 +432,8 @@ Duration SimDisk::LatencyOf(DiskCall call) const {
 absl::Status SimDisk::Begin(DiskCall call, std::string_view path) {
   if (inspections > 0) return absl::OkStatus();
   if (dead_) return Dead();
+  if (call != DiskCall::kRead && call != DiskCall::kSync && call != DiskCall::kSyncDir)
+    FLOTILLA_RETURN_IF_ERROR(CheckWritable());
   ++calls_;
   if (calls_ == die_at_call_) {
     dead_ = true;

@@ -30,7 +30,7 @@ namespace flotilla::simulation {
 // What was felt of a disk's faults.
 struct DiskCounts {
   uint64_t read_errors = 0;
-  uint64_t write_errors = 0;  // after a part was written
+  uint64_t write_errors = 0;  // after a part was written, or of a read-only disk
   uint64_t sync_errors = 0;
   uint64_t no_space = 0;
   uint64_t unreadable = 0;   // reads that met a latent error
@@ -44,6 +44,9 @@ inline constexpr Duration kLongestStall = std::chrono::seconds(5);
 
 struct SimDiskOptions {
   uint64_t capacity_bytes = UINT64_MAX;
+  uint64_t capacity_inodes = UINT64_MAX;  // for files and directories
+  // As after a remount: whatever would change the disk fails with kPermissionDenied.
+  bool is_read_only = false;
 
   // Chances per million, drawn for every call.
   uint32_t read_error = 0;   // kDataLoss
@@ -76,13 +79,19 @@ class SimDisk : public Disk {
   absl::Status CreateDir(const std::string& dir) override;
   absl::Status SyncDir(const std::string& dir) override;
   absl::StatusOr<uint64_t> FreeBytes(const std::string& dir) override;
+  // Meets no fault.
+  absl::StatusOr<uint64_t> FreeInodes(const std::string& dir) override;
   absl::StatusOr<std::unique_ptr<FileLock>> Lock(const std::string& path) override;
 
   void SetOptions(const SimDiskOptions& options) { options_ = options; }
   const SimDiskOptions& options() const { return options_; }
   // Single ones of them: chances per million.
   void SetErrors(uint32_t read_error, uint32_t write_error, uint32_t sync_error);
-  void SetCapacity(uint64_t bytes) { options_.capacity_bytes = bytes; }
+  void SetReadOnly(bool is_read_only) { options_.is_read_only = is_read_only; }
+  void SetCapacity(uint64_t bytes, uint64_t inodes = UINT64_MAX) {
+    options_.capacity_bytes = bytes;
+    options_.capacity_inodes = inodes;
+  }
 
   // The machine loses power: unsynced state goes where the model says, open files become invalid,
   // locks are free, pending one-shot faults are forgotten.
@@ -154,6 +163,7 @@ class SimDisk : public Disk {
   Duration TakeLatency();
   // Of all files that have a name.
   uint64_t UsedBytes() const;
+  uint64_t UsedInodes() const { return tree_.CountNodes(); }
   // As FreeBytes, for checks: this is no call to the disk, so it cannot fail.
   uint64_t UnusedBytes() const;
 
@@ -183,6 +193,9 @@ class SimDisk : public Disk {
   void BringStrayHome();
   // Counts a call; an error when the machine is dead or dies of it.
   absl::Status Begin(DiskCall call, std::string_view path = {});
+  absl::Status CheckWritable() const;
+  // Takes an inode, if one is free.
+  absl::Status Create(const std::string& path, SimFileNode::Ptr node);
   Duration LatencyOf(DiskCall call) const;
   void Forget();
   bool DrawFault(bool& one_shot, uint32_t per_million);

@@ -225,6 +225,26 @@ TEST_F(SimDiskTest, AFailedWriteMayHaveWrittenAPart) {
   EXPECT_EQ(sizes, (std::set<uint64_t>{0, 1, 2, 3, 4}));
 }
 
+TEST_F(SimDiskTest, WithoutInodesOnlyExistingFilesGrow) {
+  disk_.SetCapacity(UINT64_MAX, disk_.UsedInodes() + 1);
+  const auto file = OpenFile(disk_, "f");
+  EXPECT_TRUE(absl::IsResourceExhausted(disk_.Open("g", OpenMode::kCreate).status()));
+  EXPECT_TRUE(absl::IsResourceExhausted(disk_.CreateDir("d")));
+  EXPECT_TRUE(file->Write(0, "more").ok());
+  ASSERT_TRUE(disk_.Remove("f").ok());
+  EXPECT_TRUE(disk_.CreateDir("d").ok());
+}
+
+TEST_F(SimDiskTest, AReadOnlyDiskRefusesEveryChange) {
+  const auto file = OpenFile(disk_, "f");
+  ASSERT_TRUE(file->Write(0, "old").ok());
+  disk_.SetReadOnly(true);
+  EXPECT_TRUE(absl::IsPermissionDenied(file->Write(0, "new")));
+  EXPECT_TRUE(absl::IsPermissionDenied(disk_.Open("g", OpenMode::kCreate).status()));
+  EXPECT_TRUE(absl::IsPermissionDenied(disk_.Remove("f")));
+  EXPECT_EQ(Contents(disk_, "f"), "old");
+}
+
 TEST_F(SimDiskTest, AFullDiskWritesWhatFitsAndSaysSo) {
   disk_.SetOptions({.capacity_bytes = 10});
   const auto file = OpenFile(disk_, "f");

@@ -9,6 +9,7 @@
 #include "base/background_pool.h"
 #include "base/check.h"
 #include "base/random.h"
+#include "storage/leveldb/compaction_plan.h"
 #include "storage/leveldb/leveldb_engine_source.h"
 #include "storage/leveldb/leveldb_overrides.h"
 #include "storage/leveldb/memory_only.h"
@@ -22,8 +23,10 @@ namespace {
 // What LevelDB needs of one process.
 class LevelDBPorts : public BackgroundPool {
  public:
-  LevelDBPorts(SimWorld& world, storage::MapEngineWorld process)
+  LevelDBPorts(SimWorld& world, storage::MapEngineWorld process,
+               const storage::LevelDBOptions* scaled)
       : process_(std::move(process)),
+        scaled_(scaled),
         true_clock_(world),
         random_(world.Stream("leveldb process", world.events())) {
     Random sizes = world.Stream("leveldb");
@@ -31,8 +34,11 @@ class LevelDBPorts : public BackgroundPool {
               .table_bytes = size_t{128} << sizes.Below(5),
               .block_bytes = sizes.Between(1, 256),
               .level1_bytes = size_t{512} << sizes.Below(5)};
+    if (scaled != nullptr)
+      shape_ = {.memtable_bytes = scaled->write_buffer_bytes, .table_bytes = scaled->table_bytes};
     if (all.empty()) {
       storage::SetLevelDBShape(shape_);
+      if (scaled != nullptr) storage::least_level_sizes.level1_bytes = scaled->table_bytes * 5 / 2;
       storage::RestartSeekSampling();
     }
     all.push_back(this);
@@ -44,6 +50,7 @@ class LevelDBPorts : public BackgroundPool {
 
   Clock& clock() { return process_.clock != nullptr ? *process_.clock : true_clock_; }
   storage::LevelDBOptions DrawEngineOptions() {
+    if (scaled_ != nullptr) return *scaled_;
     return {.write_buffer_bytes = shape_.memtable_bytes,
             .table_bytes = shape_.table_bytes,
             .compress = random_.Chance(1, 4),
@@ -89,6 +96,7 @@ class LevelDBPorts : public BackgroundPool {
   }
 
   const storage::MapEngineWorld process_;
+  const storage::LevelDBOptions* const scaled_;
   SimClock true_clock_;
   Random random_;
   const Duration delay_mean_ = kShortestDelay * (1 << random_.Below(10));
@@ -123,8 +131,10 @@ void RunJobsOrWait(void* condition, std::unique_lock<std::mutex>& lock) {
 }
 
 std::unique_ptr<storage::EngineSource> NewSimLevelDB(SimWorld& world,
-                                                     const storage::MapEngineWorld& process) {
-  return std::make_unique<SimLevelDB>(std::make_unique<LevelDBPorts>(world, process), process);
+                                                     const storage::MapEngineWorld& process,
+                                                     const storage::LevelDBOptions* scaled) {
+  return std::make_unique<SimLevelDB>(std::make_unique<LevelDBPorts>(world, process, scaled),
+                                      process);
 }
 
 }  // namespace flotilla::simulation

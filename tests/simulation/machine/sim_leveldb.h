@@ -10,12 +10,18 @@
 #include "tests/simulation/machine/sim_world.h"
 #include "tests/support/map_engine.h"
 
+namespace flotilla::storage {
+struct LevelDBOptions;
+}  // namespace flotilla::storage
+
 namespace flotilla::simulation {
 
 // Takes the place of a MapEngineSource. The sizes depend on the seed of `world`, which outlives the
 // source. Without an executor, as in a tool, background work is done at once.
-std::unique_ptr<storage::EngineSource> NewSimLevelDB(SimWorld& world,
-                                                     const storage::MapEngineWorld& process);
+// `scaled` replaces the drawn options, and the levels then have the product's proportions.
+std::unique_ptr<storage::EngineSource> NewSimLevelDB(
+    SimWorld& world, const storage::MapEngineWorld& process,
+    const storage::LevelDBOptions* scaled = nullptr);
 
 }  // namespace flotilla::simulation
 

@@ -218,7 +218,9 @@ void ClusterWorldOptions::DrawSmallBudgets(uint64_t seed) {
   lower(node.gather_bytes, 64);
   lower(node.entry_cache_budget_bytes, 256);
   lower(node.unapplied_budget_bytes, 4096);
-  lower(node.disk_reserve_bytes, 64 << 10);
+  uint64_t min_free_bytes = node.space.writes;
+  lower(min_free_bytes, 64 << 10);
+  node.space = node::SpaceLimits(min_free_bytes);
   lower(node.scrub_bytes_per_second, 64 << 10);
   lower(node.raft.max_waiting_reads, 4);
   lower(node.raft.max_voter_lag, 8);

@@ -34,7 +34,7 @@ void SnapshotJudge::OnLogged(NodeIndex node, std::string_view event,
 
 // A busy node reports a refusal seconds later, and by then the space may be back.
 bool SnapshotJudge::WasFullSince(NodeIndex node, Duration time) const {
-  const uint64_t least_free = node::NodeOptions().disk_reserve_bytes / 2;
+  const uint64_t least_free = node::NodeOptions().space.copies;
   return run_.host->machine(node).disk().UnusedBytes() < least_free ||
          run_.nemesis->ReturnedSpaceSince(node, time);
 }

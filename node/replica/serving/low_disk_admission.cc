@@ -1,0 +1,217 @@
+#include "node/replica/serving/low_disk_admission.h"
+
+#include <algorithm>
+#include <span>
+#include <string>
+#include <variant>
+
+#include "kv/redis/rewritten_bytes.h"
+#include "node/api/errors.h"
+
+namespace flotilla::node {
+
+namespace {
+
+// A rewrite of this size always passes, because the key of a delete can be as long.
+constexpr uint64_t kAsSmallAsADelete = 4 << 10;
+
+// Returns Redis commands that read the same values as the gets of both branches.
+std::vector<kv::redis::Call> GetsAmong(std::span<const kv::SimpleOperation> then,
+                                       std::span<const kv::SimpleOperation> otherwise = {}) {
+  kv::redis::Call gets{.is_transaction = true};
+  for (const auto& branch : {then, otherwise}) {
+    for (const kv::SimpleOperation& operation : branch) {
+      if (const auto* read = std::get_if<kv::ReadKey>(&operation))
+        gets.commands.push_back({"get", read->key});
+    }
+  }
+  return kv::redis::RewritesBySlot(gets);
+}
+
+// The coordinator measures the answer of a transaction across shards. One within the shard commits
+// at once, and so must be measured beforehand.
+std::vector<kv::redis::Call> CallsToMeasure(const kv::Command& command,
+                                            const sharding::SlotRange& owned) {
+  const kv::Operation& operation = command.operation;
+  if (const auto* call = std::get_if<kv::redis::Call>(&operation))
+    return kv::redis::RewritesBySlot(*call);
+  if (const auto* batch = std::get_if<kv::Batch>(&operation)) return GetsAmong(batch->operations);
+  if (const auto* txn = std::get_if<kv::Txn>(&operation))
+    return GetsAmong(txn->then, txn->otherwise);
+  const auto* const begin = std::get_if<kv::BeginTxn>(&operation);
+  const auto is_owned = [&owned](sharding::SlotRange slots) { return owned.Contains(slots.last); };
+  if (begin == nullptr || !std::ranges::all_of(begin->body.Slots(), is_owned)) return {};
+  if (!begin->body.operations.empty() && command.identity.session.has_value())
+    return GetsAmong(begin->body.operations);
+  return kv::redis::RewritesBySlot(begin->body.call);
+}
+
+bool HasRedisCommands(const kv::Operation& operation) {
+  const auto* const begin = std::get_if<kv::BeginTxn>(&operation);
+  return begin != nullptr ? !begin->body.call.commands.empty()
+                          : std::holds_alternative<kv::redis::Call>(operation);
+}
+
+bool StoresGetsInSession(const kv::Command& command, std::span<const kv::redis::Call> to_measure) {
+  if (!command.identity.session.has_value()) return false;
+  if (const auto* begin = std::get_if<kv::BeginTxn>(&command.operation))
+    return !GetsAmong(begin->body.operations).empty();
+  return !HasRedisCommands(command.operation) && !to_measure.empty();
+}
+
+// Adds up the values that a delete only compares or looks for, if they are longer than any key.
+// They could fill the log faster than it is trimmed, and leave no room for the flush that frees it.
+uint64_t BytesOfLongOperands(const kv::Command& command, const kv::Limits& limits) {
+  if (command.keyspace == kv::kSystemKeyspace) return 0;
+  uint64_t bytes = 0;
+  const auto add = [&](const std::string& operand) {
+    if (operand.size() > limits.max_key_bytes) bytes += operand.size();
+  };
+  const auto add_all = [&](std::span<const kv::Condition> conditions, const kv::redis::Call& call) {
+    for (const kv::Condition& condition : conditions) add(condition.value);
+    for (const kv::redis::Words& words : call.commands) {
+      // BytesRewrittenBy counts the member of a move.
+      if (!words.empty() && words[0] != "smove") std::ranges::for_each(words, add);
+    }
+  };
+  if (const auto* call = std::get_if<kv::redis::Call>(&command.operation)) add_all({}, *call);
+  if (const auto* txn = std::get_if<kv::Txn>(&command.operation)) add_all(txn->conditions, {});
+  if (const auto* begin = std::get_if<kv::BeginTxn>(&command.operation))
+    add_all(begin->body.conditions, begin->body.call);
+  if (const auto* prepare = std::get_if<kv::PrepareTxn>(&command.operation))
+    add_all(prepare->body.conditions, prepare->body.call);
+  return bytes;
+}
+
+Error DiskFullBecause(std::string message) {
+  Error error = DiskFull();
+  error.message = std::move(message);
+  return error;
+}
+
+}  // namespace
+
+bool LowDiskAdmission::IsInForce() const {
+  return context_.LacksSpace() || shared_.applier.waits_for_space() ||
+         context_.node.disk_health.has_peer_without_space();
+}
+
+std::optional<Error> LowDiskAdmission::Refuse(kv::LazyCommand& command) const {
+  if (context_.log.Status().disk_full || shared_.applier.waits_for_space()) return DiskFull();
+  if (context_.space.lacks_inodes() && command.NeedsSpace()) {
+    return DiskFullBecause(
+        "the disk of the shard's leader has run out of inodes; remove files there, writes resume "
+        "by themselves");
+  }
+  if (context_.space.is_low() && command.NeedsSpace()) return DiskFull();
+  if (LacksMajorityWithSpace() && command.NeedsSpace()) {
+    return DiskFullBecause(
+        "the disks of too many of the shard's replicas are full; free space there, writes resume "
+        "by themselves");
+  }
+  if (shared_.space.HoldsManyTombstones() && !command.handling().passes_overload) {
+    return DiskFullBecause(
+        "the disk of the shard's leader is full, and a backup or snapshot read holds the space of "
+        "deleted keys; deletes resume when it ends");
+  }
+  return std::nullopt;
+}
+
+// Such a write would commit only out of a follower's reserve, which deletes need.
+bool LowDiskAdmission::LacksMajorityWithSpace() const {
+  const std::vector<raft::Member>& voters = shared_.core.configuration().voters;
+  size_t full = 0;
+  size_t with_space = 0;
+  for (const raft::Member& voter : voters) {
+    if (context_.node.disk_health.LacksSpaceOn(voter.node)) {
+      ++full;
+    } else if (voter == shared_.self || context_.host.CanAsk(voter.node)) {
+      ++with_space;
+    }
+  }
+  return full > 0 && with_space <= voters.size() / 2;
+}
+
+bool LowDiskAdmission::TakeRoomToAppend(const raft::Message& message) {
+  const auto* const append = std::get_if<raft::AppendRequest>(&message.body);
+  const LogIndex last = shared_.core.last_index();
+  if (append == nullptr || append->entries.empty() || append->entries.back().index <= last)
+    return true;
+  // Entries of earlier terms can be committed, and so released, only with one of this term.
+  if (shared_.space.RoomForEntries() == 0 && shared_.core.TermAt(last) == message.term)
+    return false;
+  for (const raft::Entry& entry : append->entries) shared_.space.OnAccepted(entry.ByteSize());
+  return true;
+}
+
+// On a low disk, a write that sets expiries or reads waits for a look at its keys. A MULTI or a
+// transaction across slots that only reads leaves its session, which would store the answer.
+void LowDiskAdmission::Admit(PendingWrite write, kv::LazyCommand& command) {
+  if (!context_.space.is_low()) return queue_(std::move(write), command);
+  absl::StatusOr<kv::Command>& decoded = command.Decoded();
+  if (!decoded.ok()) return queue_(std::move(write), command);
+  if (kv::OnlyReads(decoded->operation)) {
+    std::optional<Error> refusal = TakeRoomToRewrite(View(write.request.command).size());
+    if (refusal.has_value()) return write.Answer({.error = *std::move(refusal), .result = {}});
+    decoded->identity = {};
+    write.request.command = MakeBytes(kv::EncodeCommand(*decoded));
+    return queue_(std::move(write), command);
+  }
+  std::vector<kv::redis::Call> calls =
+      CallsToMeasure(*decoded, shared_.applied.descriptor.slot_range);
+  // Short answers pass the measurement below, but they add up in sessions and free nothing.
+  if (StoresGetsInSession(*decoded, calls)) {
+    std::optional<Error> refusal = TakeRoomToRewrite(kAsSmallAsADelete + 1);
+    if (refusal.has_value()) return write.Answer({.error = *std::move(refusal), .result = {}});
+  }
+  uint64_t bytes = BytesOfLongOperands(*decoded, shared_.applied.limits);
+  if (calls.empty()) {
+    std::optional<Error> refusal = TakeRoomToRewrite(bytes);
+    if (refusal.has_value()) return write.Answer({.error = *std::move(refusal), .result = {}});
+    return queue_(std::move(write), command);
+  }
+  // The answer to a native get repeats its key.
+  if (!HasRedisCommands(decoded->operation)) bytes = View(write.request.command).size();
+  MeasureRewrites(std::move(write), std::move(calls), bytes);
+}
+
+// The calls take turns, so that only one reply is in memory and a hopeless write stops early.
+void LowDiskAdmission::MeasureRewrites(PendingWrite write, std::vector<kv::redis::Call> calls,
+                                       uint64_t bytes) {
+  const uint64_t now_ms = kv::UnixMillis(context_.env.clock.WallNow());
+  PendingRead read;
+  read.request.context.principal = kNodePrincipal;
+  read.request.context.deadline = write.request.context.deadline;
+  read.request.level = ReadLevel::kStale;
+  read.request.read.keyspace = kv::KeyspaceOf(View(write.request.command));
+  read.request.read.operation = kv::redis::TrialReadFor(calls.back(), now_ms);
+  // Every read is answered, and one that outlasts the replica gets an error.
+  read.done = [this, now_ms, bytes, left = std::move(calls),
+               held = std::move(write)](ReadReply reply) mutable {
+    if (!reply.error.ok()) return held.Answer({.error = std::move(reply.error), .result = {}});
+    std::vector<kv::redis::Reply> replies;
+    for (std::optional<kv::Row>& row : reply.result.rows) replies.push_back(std::move(row->value));
+    const std::optional<uint64_t> more = kv::redis::BytesRewrittenBy(left.back(), replies, now_ms);
+    if (!more.has_value()) return held.Answer({.error = DiskFull(), .result = {}});
+    bytes += *more;
+    left.pop_back();
+    if (!left.empty() && bytes <= std::max(kAsSmallAsADelete, context_.space.room_to_rewrite())) {
+      return MeasureRewrites(std::move(held), std::move(left), bytes);
+    }
+    std::optional<Error> refusal = TakeRoomToRewrite(bytes);
+    if (refusal.has_value()) return held.Answer({.error = *std::move(refusal), .result = {}});
+    kv::LazyCommand admitted(View(held.request.command));
+    queue_(std::move(held), admitted);
+  };
+  read_(std::move(read));
+}
+
+// A few bytes of command can write a whole value again, and so take the room that deletes need.
+std::optional<Error> LowDiskAdmission::TakeRoomToRewrite(uint64_t bytes) {
+  if (bytes <= kAsSmallAsADelete || !context_.space.is_low()) return std::nullopt;
+  if (bytes > context_.space.room_to_rewrite()) return DiskFull();
+  if (context_.space.TakeRoomToRewrite(bytes)) return std::nullopt;
+  return Overloaded("the disk is nearly full, so large requests are admitted slowly");
+}
+
+}  // namespace flotilla::node

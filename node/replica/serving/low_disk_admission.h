@@ -1,0 +1,51 @@
+// The rules by which a replica admits writes and entries while disks are low: it takes what frees
+// space, as fast as it can flush it (docs/reference/storage.md#full-disks). ReplicaRequests owns
+// this object and calls it on the node's executor.
+#ifndef FLOTILLA_NODE_REPLICA_SERVING_LOW_DISK_ADMISSION_H_
+#define FLOTILLA_NODE_REPLICA_SERVING_LOW_DISK_ADMISSION_H_
+
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "kv/command.h"
+#include "node/replica/shared/replica_shared.h"
+#include "node/requests/pending_request.h"
+
+namespace flotilla::node {
+
+class LowDiskAdmission {
+ public:
+  using Queue = std::function<void(PendingWrite, kv::LazyCommand&)>;
+  using Read = std::function<void(PendingRead)>;
+
+  // Admitted writes go to `queue`. `read` serves the reads that measure a write.
+  LowDiskAdmission(ReplicaShared& shared, Queue queue, Read read)
+      : shared_(shared), queue_(std::move(queue)), read_(std::move(read)) {}
+
+  // Whether a leader must pass its writes through Refuse and Admit.
+  bool IsInForce() const;
+  std::optional<Error> Refuse(kv::LazyCommand& command) const;
+  // Answers the write or queues it, perhaps later.
+  void Admit(PendingWrite write, kv::LazyCommand& command);
+  // Returns the refusal if there is no room to write so many stored bytes again.
+  std::optional<Error> TakeRoomToRewrite(uint64_t bytes);
+  // Returns false if a follower must drop the message. The leader sends its entries again.
+  bool TakeRoomToAppend(const raft::Message& message);
+
+ private:
+  bool LacksMajorityWithSpace() const;
+  // Adds what the calls would write again to `bytes`, and queues the write if there is room.
+  void MeasureRewrites(PendingWrite write, std::vector<kv::redis::Call> calls, uint64_t bytes);
+
+  ReplicaShared& shared_;
+  ReplicaContext& context_ = shared_.context;
+  const Queue queue_;
+  const Read read_;
+};
+
+}  // namespace flotilla::node
+
+#endif  // FLOTILLA_NODE_REPLICA_SERVING_LOW_DISK_ADMISSION_H_

@@ -1,0 +1,451 @@
+#include "tests/simulation/space/space_world.h"
+
+#include <algorithm>
+#include <chrono>
+#include <deque>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_format.h"
+#include "kv/metadata/metadata.h"
+#include "storage/leveldb/leveldb_engine.h"
+#include "tests/simulation/cluster/cluster_host.h"
+#include "tests/simulation/faults/shrunk_limits.h"
+
+namespace flotilla::simulation {
+
+namespace {
+
+// One byte stands for so many.
+constexpr int64_t kSpaceScale = 32;
+constexpr uint64_t kScaledMiB = (1 << 20) / kSpaceScale;
+constexpr NodeIndex kFilledNodes = 3;
+
+struct SpacePlan {
+  enum class Fault { kClientsFill, kProgramFills, kProgramTakesInodes, kReadOnly };
+
+  explicit SpacePlan(Random& random);
+  std::string ToString() const;
+
+  Fault fault;
+  uint64_t min_free_bytes;
+  uint64_t data_bytes;
+  size_t row_bytes;
+  size_t key_bytes;  // the size of a tombstone
+  bool has_scattered_keys;
+  bool rests;  // between the load and the fault, so that the memtables are empty
+  bool splits;
+  bool moves;
+  bool spares_one_disk;
+  bool keeps_filling;  // until the last delete
+  bool restarts;
+  size_t window;  // of requests in flight
+};
+
+SpacePlan::SpacePlan(Random& random)
+    : fault(random.Pick<Fault>({Fault::kClientsFill, Fault::kClientsFill, Fault::kProgramFills,
+                                Fault::kProgramFills, Fault::kProgramFills, Fault::kProgramFills,
+                                Fault::kProgramFills, Fault::kProgramFills,
+                                Fault::kProgramTakesInodes, Fault::kReadOnly})),
+      min_free_bytes(random.Pick<uint64_t>({32, 32, 48}) * kScaledMiB),
+      data_bytes(min_free_bytes * random.Between(3, 4)),
+      row_bytes(random.Between(800, 1'600)),
+      key_bytes(random.Chance(1, 4) ? 16 : row_bytes * random.Between(20, 95) / 100),
+      has_scattered_keys(random.Chance(1, 2)),
+      rests(random.Chance(1, 2)),
+      splits(random.Chance(1, 2)),
+      moves(fault == Fault::kProgramFills && random.Chance(1, 3)),
+      spares_one_disk(random.Chance(1, 5)),
+      keeps_filling(random.Chance(1, 5)),
+      restarts(random.Chance(1, 4)),
+      window(size_t{16} << random.Below(6)) {}
+
+std::string SpacePlan::ToString() const {
+  return absl::StrFormat(
+      "fault %d, min_free %d, data %d, row %d, key %d, scattered %d, rests %d, splits %d, moves "
+      "%d, "
+      "spares one %d, keeps filling %d, restarts %d, window %d",
+      static_cast<int>(fault), min_free_bytes, data_bytes, row_bytes, key_bytes, has_scattered_keys,
+      rests, splits, moves, spares_one_disk, keeps_filling, restarts, window);
+}
+
+node::NodeOptions DrawScaledNode(const SpacePlan& plan, Random& random) {
+  node::NodeOptions node;
+  node.initial_shards = random.Pick<uint32_t>({1, 2, 2, 4, 8});
+  node.replicas = kFilledNodes;
+  node.log.segment_bytes = random.Chance(1, 2) ? 4 * kScaledMiB : plan.min_free_bytes / 2;
+  node.log.budget_bytes = random.Pick<uint64_t>({16, 1024}) * kScaledMiB;
+  node.LimitSpace(node::SpaceLimits(plan.min_free_bytes, node.log.segment_bytes));
+  node.memtable_budget_bytes = random.Pick<uint64_t>({24, 384}) * kScaledMiB;
+  node.snapshot_bytes_per_second = random.Pick<uint64_t>({8, 128}) * kScaledMiB;
+  for (auto* const bytes :
+       {&node.flush_log_bytes, &node.rest_flush_bytes, &node.reclaim_slack_bytes,
+        &node.max_entry_bytes, &node.gather_bytes, &node.child_draft_bytes,
+        &node.snapshot_chunk_bytes, &node.log.max_batch_bytes, &node.raft.max_message_bytes,
+        &node.raft.max_inflight_bytes_per_peer, &node.raft.max_apply_batch_bytes}) {
+    *bytes /= kSpaceScale;
+  }
+  return node;
+}
+
+storage::LevelDBOptions ScaledEngine(const node::NodeOptions& node) {
+  return {.write_buffer_bytes = node.memtable_budget_bytes,
+          .table_bytes = 4 * kScaledMiB,
+          .block_cache_bytes = 1 << 20,
+          .manifest_bytes_max = 2 * kScaledMiB,
+          .reserved_disk_bytes = node.space.engines,
+          .disk_bytes_for_others = node.space.tables,
+          .compaction_room_bytes = node.space.compactions};
+}
+
+class SpaceWorld {
+ public:
+  explicit SpaceWorld(const RunRequest& request)
+      : world_(request.seed), record_(world_, request.trace) {}
+
+  RunResult Run();
+
+ private:
+  using Fault = SpacePlan::Fault;
+
+  ClusterHostOptions HostOptions() const;
+  ClusterHost::Events Events();
+  void Load();
+  void Reshard();
+  void FillDisks();
+  void RefuseWritesOnOneDisk();
+  void DeleteHalf();
+  void CheckRecovery();
+
+  // The other program takes what is free now.
+  void TakeFreeSpace();
+  void KeepTakingFreeSpace();
+  std::string KeyOf(size_t number) const;
+  kv::Put PutOf(size_t number) const;
+  // Sends each operation until it succeeds, or with `until_full` until the disk is full. Returns
+  // whether all succeeded.
+  bool Perform(const std::string& what, std::vector<kv::Operation> operations,
+               bool until_full = false);
+  void CheckKey(size_t number, bool exists);
+  void Await(const std::string& what, const std::function<bool()>& is_done);
+  size_t CountNodes(const std::function<bool(const node::NodeStatus&)>& is_counted) const;
+  std::string DescribeDisks() const;
+
+  const ShrunkLimits limits_{kSpaceScale};
+  SimWorld world_;
+  RunRecord record_;
+  Random random_ = world_.Stream("space");
+  const SpacePlan plan_{random_};
+  const node::NodeOptions node_ = DrawScaledNode(plan_, random_);
+  const storage::LevelDBOptions engine_ = ScaledEngine(node_);
+  SimNetwork network_{world_, HostOptions().machines()};
+  size_t keys_ = 0;  // so many have been written
+  bool is_filling_ = false;
+  uint64_t sent_ = 0;
+  uint64_t acknowledged_ = 0;
+  ClusterHost host_{world_, network_, record_, HostOptions(), Events()};
+};
+
+ClusterHostOptions SpaceWorld::HostOptions() const {
+  ClusterHostOptions host;
+  host.initial_nodes = kFilledNodes;
+  host.spares = plan_.moves ? 1 : 0;
+  host.machine.work_delay_mean = host.machine.done_delay_mean = std::chrono::microseconds(500);
+  host.node = node_;
+  host.real_leveldb = true;
+  host.scaled_leveldb = &engine_;
+  host.has_reserve = true;
+  host.checks_messages = false;
+  return host;
+}
+
+ClusterHost::Events SpaceWorld::Events() {
+  return {.died = [](NodeIndex) {},
+          .stopped =
+              [this](NodeIndex node, const absl::Status& why) {
+                if (!host_.machine(node).disk().options().is_read_only)
+                  record_.Fail(absl::StrCat("node ", node, " stopped itself: ", why.ToString()));
+                world_.AtEndOfEvent([this, node] {
+                  if (host_.machine(node).running()) host_.machine(node).Kill();
+                });
+              }};
+}
+
+RunResult SpaceWorld::Run() {
+  record_.Trace(plan_.ToString());
+  for (NodeIndex node = 0; node < host_.size(); ++node) host_.Start(node);
+  Load();
+  if (plan_.fault == Fault::kReadOnly) {
+    RefuseWritesOnOneDisk();
+  } else {
+    Reshard();
+    FillDisks();
+  }
+  DeleteHalf();
+  CheckRecovery();
+  for (const auto& machine : host_.machines()) {
+    if (machine->running()) machine->Kill();
+  }
+  RunResult result = ResultOf(world_, record_, /*faults=*/0);
+  result.ops = sent_;
+  result.acked = acknowledged_;
+  return result;
+}
+
+void SpaceWorld::Load() {
+  std::vector<kv::Operation> puts;
+  while (keys_ * plan_.row_bytes < plan_.data_bytes) puts.emplace_back(PutOf(keys_++));
+  Perform("the first writes", std::move(puts));
+  world_.RunFor(plan_.rests ? std::chrono::seconds(25) : std::chrono::seconds(1));
+}
+
+void SpaceWorld::Reshard() {
+  const auto begin = [this](const sharding::Step& step) {
+    if (const std::optional<NodeIndex> leader = host_.LeaderOf(kv::kMetadataShard)) {
+      host_.machine(*leader).executor().Post(
+          [node = host_.node(*leader), step] { node->BeginOperation(step, [](auto) {}); });
+    }
+  };
+  if (plan_.moves) {
+    Await("no replica is moved", [&] {
+      begin(sharding::MoveReplica{ShardId(node_.initial_shards), NodeOf(2), NodeOf(3)});
+      return record_.marks().contains("log.snapshot_receive_started");
+    });
+  }
+  if (!plan_.splits || record_.failed()) return;
+  const sharding::ShardDescriptor shard = host_.Shards().front();
+  const sharding::Slot middle{
+      static_cast<uint16_t>((shard.slot_range.first.value + shard.slot_range.last.value) / 2)};
+  Await("no shard is split", [&] {
+    if (const std::optional<NodeIndex> leader = host_.LeaderOf(shard.shard)) {
+      host_.machine(*leader).executor().Post([node = host_.node(*leader), shard, middle] {
+        node->SplitShard(shard.shard,
+                         {.child = ShardId(100), .at = middle, .shard_version = shard.version},
+                         [](const absl::Status&) {});
+      });
+    }
+    return record_.marks().contains("log.shard_split");
+  });
+  world_.RunFor(random_.Exponential(std::chrono::milliseconds(300)));
+}
+
+void SpaceWorld::TakeFreeSpace() {
+  for (NodeIndex node = plan_.spares_one_disk ? 1 : 0; node < kFilledNodes; ++node) {
+    SimDisk& disk = host_.machine(node).disk();
+    if (plan_.fault == Fault::kProgramTakesInodes) {
+      disk.SetCapacity(UINT64_MAX, disk.UsedInodes());
+    } else {
+      disk.SetCapacity(disk.UsedBytes());
+    }
+  }
+}
+
+void SpaceWorld::KeepTakingFreeSpace() {
+  if (!is_filling_) return;
+  TakeFreeSpace();
+  world_.After(random_.Exponential(std::chrono::milliseconds(500)), EventKind::kWorld, kWorldNode,
+               [this] { KeepTakingFreeSpace(); });
+}
+
+// Clients go on writing until they are refused.
+void SpaceWorld::FillDisks() {
+  if (plan_.fault == Fault::kClientsFill) {
+    for (NodeIndex node = 0; node < kFilledNodes; ++node) {
+      SimDisk& disk = host_.machine(node).disk();
+      disk.SetCapacity(disk.UsedBytes() + plan_.min_free_bytes);
+    }
+  } else {
+    is_filling_ = true;
+    KeepTakingFreeSpace();
+    world_.RunFor(std::chrono::milliseconds(random_.Between(1'200, 4'000)));
+  }
+  for (bool is_accepted = true; is_accepted && !record_.failed();) {
+    if (keys_ * plan_.row_bytes > 4 * plan_.data_bytes) return record_.Fail("no write is refused");
+    std::vector<kv::Operation> puts;
+    while (puts.size() < plan_.window) puts.emplace_back(PutOf(keys_++));
+    is_accepted = Perform("writes to full disks", std::move(puts), /*until_full=*/true);
+  }
+  keys_ -= plan_.window;
+  if (plan_.fault == Fault::kProgramTakesInodes) {
+    Await("no node says that it lacks inodes",
+          [&] { return CountNodes([](const auto& node) { return node.disk.lacks_inodes; }) >= 2; });
+  }
+  for (NodeIndex node = 0; plan_.restarts && node < kFilledNodes && !record_.failed(); ++node) {
+    host_.machine(node).Kill();
+    if (is_filling_) TakeFreeSpace();
+    host_.Start(node);
+  }
+  is_filling_ = is_filling_ && plan_.keeps_filling;
+  CheckKey(0, /*exists=*/true);
+}
+
+// The node is idle, so only its probe can notice. It may stop once its log has to write.
+void SpaceWorld::RefuseWritesOnOneDisk() {
+  world_.RunFor(std::chrono::seconds(30));
+  host_.machine(0).disk().SetReadOnly(true);
+  Await("a read-only disk is not reported", [&] {
+    return host_.node(0) == nullptr || !host_.node(0)->Status().disk.write_error.empty();
+  });
+}
+
+void SpaceWorld::DeleteHalf() {
+  std::vector<kv::Operation> deletes;
+  for (size_t key = 0; key < keys_; key += 2) deletes.emplace_back(kv::Delete{KeyOf(key)});
+  const bool kept_filling = is_filling_;
+  Perform("deletes", std::exchange(deletes, {}));
+  is_filling_ = false;
+  // The other program has taken what those deletes have freed.
+  for (size_t key = 3; kept_filling && key < keys_; key += 2)
+    deletes.emplace_back(kv::Delete{KeyOf(key)});
+  Perform("further deletes", std::move(deletes));
+}
+
+void SpaceWorld::CheckRecovery() {
+  if (record_.failed()) return;
+  // Deletes free too few inodes, and do not mend a disk.
+  if (plan_.fault == Fault::kProgramTakesInodes || plan_.fault == Fault::kReadOnly) {
+    for (NodeIndex node = 0; node < kFilledNodes; ++node) {
+      host_.machine(node).disk().SetOptions({});
+      if (!host_.machine(node).running()) host_.Start(node);
+    }
+  }
+  std::vector<kv::Operation> puts;
+  for (int key = 0; key < 64; ++key) puts.emplace_back(kv::Put{absl::StrCat("probe/", key), "x"});
+  Perform("writes after the deletes", std::move(puts));
+  const auto is_well = [](const node::NodeStatus& node) {
+    return !node.log.disk_full && node.disk.write_error.empty() &&
+           std::ranges::none_of(node.replicas, [](const node::ReplicaStatus& replica) {
+             return replica.failed || replica.is_behind;
+           });
+  };
+  Await("a node stays full or behind", [&] { return CountNodes(is_well) == host_.size(); });
+  CheckKey(0, /*exists=*/false);
+  CheckKey(1, /*exists=*/true);
+}
+
+std::string SpaceWorld::KeyOf(size_t number) const {
+  std::string key =
+      absl::StrFormat("%016x", plan_.has_scattered_keys ? Random(number).Next() : uint64_t{number});
+  key.resize(plan_.key_bytes, '.');
+  return key;
+}
+
+kv::Put SpaceWorld::PutOf(size_t number) const {
+  return {.key = KeyOf(number), .value = std::string(plan_.row_bytes - plan_.key_bytes, 'v')};
+}
+
+bool SpaceWorld::Perform(const std::string& what, std::vector<kv::Operation> operations,
+                         bool until_full) {
+  struct Progress {
+    std::deque<SharedBytes> unsent;
+    size_t done = 0;
+    size_t in_flight = 0;
+    std::optional<node::Error> error;  // since the last pause
+  };
+  const auto progress = std::make_shared<Progress>();
+  for (kv::Operation& operation : operations)
+    progress->unsent.push_back(MakeBytes(kv::EncodeCommand({.operation = std::move(operation)})));
+  record_.Trace(what + " begin; " + DescribeDisks());
+  Duration give_up_at = world_.now() + std::chrono::minutes(1);
+  while (!record_.failed() && progress->done < operations.size()) {
+    const size_t done = progress->done;
+    // The first disk may be read-only, and its node may stop.
+    const auto at = static_cast<NodeIndex>(random_.Between(1, kFilledNodes - 1));
+    for (; progress->in_flight < plan_.window && !progress->unsent.empty(); ++progress->in_flight) {
+      ++sent_;
+      node::WriteRequest request;
+      request.context.deadline = host_.machine(at).clock().Now() + std::chrono::seconds(10);
+      request.command = std::move(progress->unsent.front());
+      progress->unsent.pop_front();
+      host_.machine(at).executor().Post([node = host_.node(at), progress, request] {
+        node->Write(request, [progress, command = request.command](const node::WriteReply& reply) {
+          --progress->in_flight;
+          if (reply.error.ok()) return void(++progress->done);
+          progress->error = reply.error;
+          progress->unsent.push_back(command);
+        });
+      });
+    }
+    world_.RunFor(std::chrono::milliseconds(10));
+    acknowledged_ += progress->done - done;
+    if (progress->done > done) give_up_at = world_.now() + std::chrono::minutes(1);
+    const std::optional<node::Error> error = std::exchange(progress->error, std::nullopt);
+    if (!error.has_value()) continue;
+    record_.Trace(error->message + "; " + DescribeDisks());
+    if (until_full && error->reason == node::Reason::kDiskFull) {
+      Await("a write is never answered", [&] { return progress->in_flight == 0; });
+      return false;
+    }
+    if (world_.now() > give_up_at) {
+      record_.Fail(absl::StrCat("liveness: ", what, " stall after ", progress->done, " of ",
+                                operations.size(), ": ", error->message, "; ", DescribeDisks()));
+    }
+    const size_t before_pause = progress->done;
+    world_.RunFor(std::chrono::milliseconds(300));
+    acknowledged_ += progress->done - before_pause;
+  }
+  return !record_.failed();
+}
+
+void SpaceWorld::CheckKey(size_t number, bool exists) {
+  const auto found = std::make_shared<std::optional<bool>>();
+  Await("a key cannot be read", [&] {
+    node::ReadRequest request;
+    request.context.deadline = host_.machine(1).clock().Now() + std::chrono::seconds(1);
+    request.read.operation = kv::Get{KeyOf(number)};
+    host_.machine(1).executor().Post([node = host_.node(1), request, found] {
+      node->Read(request, [found](const node::ReadReply& reply) {
+        if (reply.error.ok())
+          *found = !reply.result.rows.empty() && reply.result.rows[0].has_value();
+      });
+    });
+    return found->has_value();
+  });
+  if (found->value_or(exists) != exists)
+    record_.Fail(exists ? "a written key is missing" : "a deleted key is back");
+}
+
+// Does nothing once the run has failed.
+void SpaceWorld::Await(const std::string& what, const std::function<bool()>& is_done) {
+  const Duration end = world_.now() + std::chrono::minutes(2);
+  while (!record_.failed() && !is_done()) {
+    if (world_.now() >= end) return record_.Fail("liveness: " + what + "; " + DescribeDisks());
+    world_.RunFor(std::chrono::milliseconds(100));
+  }
+}
+
+size_t SpaceWorld::CountNodes(
+    const std::function<bool(const node::NodeStatus&)>& is_counted) const {
+  size_t count = 0;
+  for (NodeIndex node = 0; node < host_.size(); ++node) {
+    if (host_.node(node) != nullptr && is_counted(host_.node(node)->Status())) ++count;
+  }
+  return count;
+}
+
+std::string SpaceWorld::DescribeDisks() const {
+  std::string text = "KiB free/reserved/log/tables:";
+  for (NodeIndex node = 0; node < kFilledNodes; ++node) {
+    const SimDisk& disk = host_.machine(node).disk();
+    uint64_t reserved = 0;
+    uint64_t log = 0;
+    for (const std::string& path : disk.FilesBelow("/data")) {
+      if (path.ends_with("/RESERVE")) reserved += disk.Peek(path).size();
+      if (path.starts_with("/data/log/")) log += disk.Peek(path).size();
+    }
+    absl::StrAppend(&text, " ", std::min<uint64_t>(disk.UnusedBytes() >> 10, 99'999), "/",
+                    reserved >> 10, "/", log >> 10, "/", (disk.UsedBytes() - reserved - log) >> 10);
+  }
+  return text;
+}
+
+}  // namespace
+
+RunResult RunSpaceWorld(const RunRequest& request) { return SpaceWorld(request).Run(); }
+
+}  // namespace flotilla::simulation
