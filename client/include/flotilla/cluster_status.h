@@ -180,6 +180,8 @@ struct NodeStatus {
   std::vector<KeptReplica> kept_replicas{};
   std::vector<uint64_t> stalled{};  // the nodes to which its link drops large messages
   std::vector<uint64_t> relayed{};  // the nodes that it reaches only through a third one
+  bool disk_out_of_inodes = false;  // this is why its disk counts as full
+  std::string disk_write_error{};   // set if its disk has refused every write for several seconds
 };
 
 // A replica as its shard's leader and its own node describe it.

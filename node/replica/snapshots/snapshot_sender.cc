@@ -44,9 +44,10 @@ SnapshotSender::~SnapshotSender() {
 
 void SnapshotSender::Start(const raft::SnapshotRequest& request) {
   const auto backoff = backoffs_.find(request.to.replica);
+  const MonoTime now = context_.env.clock.Now();
   // An avoided peer answers heartbeats, so the core would ask for one checkpoint after the other.
-  if (context_.node.avoided_peers.contains(request.to.node) ||
-      (backoff != backoffs_.end() && context_.env.clock.Now() < backoff->second.until)) {
+  if (now < postponed_until_ || context_.node.avoided_peers.contains(request.to.node) ||
+      (backoff != backoffs_.end() && now < backoff->second.until)) {
     // The core asks again after the next heartbeat.
     return finished_(request.to, request.term, /*ok=*/false, LogIndex());
   }
@@ -346,6 +347,11 @@ void SnapshotSender::PauseAll() {
 
 void SnapshotSender::AbortAll() {
   while (!transfers_.empty()) Finish(transfers_.begin()->first, /*ok=*/false);
+}
+
+void SnapshotSender::Postpone(MonoTime until) {
+  postponed_until_ = until;
+  AbortAll();
 }
 
 LearnerProgress SnapshotSender::ProgressTo(const raft::Member& member) const {
