@@ -21,6 +21,12 @@ class LogLostEntriesTest : public ::testing::Test {
     Write(Create(), kOtherGroup);
   }
 
+  void StartAnOlderLog() {
+    rig_.Close();
+    ASSERT_TRUE(rig_.disk().RemoveTree(rig_.options().dir).ok());
+    Start(/*restatements=*/false);
+  }
+
   // Returns the record's batch.
   Lsn Write(const LogRecord& record, ShardId group = kGroup) {
     EXPECT_TRUE(rig_.Append(group, record));
@@ -132,9 +138,7 @@ TEST_F(LogLostEntriesTest, EntriesOfAnEarlierReplicaDoNotStandInForLostOnes) {
 }
 
 TEST_F(LogLostEntriesTest, ItemsFromBeforeTheSwitchAreNeverPlain) {
-  rig_.Close();
-  ASSERT_TRUE(rig_.disk().RemoveTree(rig_.options().dir).ok());
-  Start(/*restatements=*/false);
+  StartAnOlderLog();
   const Lsn old = Write(Append(1, 1));
   rig_.log().BeginRestatements();
   const Lsn first = WriteOther();
@@ -142,6 +146,46 @@ TEST_F(LogLostEntriesTest, ItemsFromBeforeTheSwitchAreNeverPlain) {
   AwaitMarker();
   RestartWithout({old, first, second});
   EXPECT_TRUE(group().suspect);
+}
+
+TEST_F(LogLostEntriesTest, TheFirstBatchAfterTheSwitchMayBeLostToo) {
+  StartAnOlderLog();
+  Write(Append(1, 2));
+  MoveOn();
+  Write(Compact(2));
+  rig_.log().BeginRestatements();
+  const Lsn lost = Write(Append(3, 3));
+  WriteOther();
+  RestartWithout({lost});
+  EXPECT_EQ(Describe(group().lost), "3-3");
+}
+
+TEST_F(LogLostEntriesTest, ACrashBeforeTheMarkIsWrittenDoesNotClearASuspicion) {
+  Write(Create(), ShardId(9));
+  const Lsn first = WriteOther();
+  const Lsn second = Write(Append(1, 1), ShardId(9));
+  const Lsn last = Write(Append(2, 2), ShardId(9));
+  // The first new batch restates all groups, and has room only for the mark of kGroup.
+  rig_.options().max_batch_bytes = 1;
+  RestartWithout({first, second});
+  ASSERT_TRUE(group().suspect && rig_.recovered(kOtherGroup).suspect);
+  rig_.Submit();
+  rig_.Settle();
+  ASSERT_EQ(rig_.log().Status().durable_lsn, last + 1);
+  RestartWithout({});
+  EXPECT_TRUE(rig_.recovered(kOtherGroup).suspect);
+}
+
+TEST_F(LogLostEntriesTest, ALostTombstoneIsKnownAlthoughTheNextReplicaHasAppended) {
+  const Lsn buried = Write(TombstoneRecord{ReplicaId(2)});
+  const Lsn created = Write(Create(2, 5));
+  const Lsn restated = WriteOther();
+  Write(Append(6, 6));
+  AwaitMarker();
+  RestartWithout({buried, created, restated});
+  EXPECT_TRUE(group().suspect);
+  ASSERT_EQ(rig_.recovery().tombstones.size(), 1u);
+  EXPECT_EQ(rig_.recovery().tombstones[0].lowest_allowed, ReplicaId(2));
 }
 
 TEST_F(LogLostEntriesTest, AnIdleLogRestatesItsLastBatchAfterACrash) {
@@ -172,12 +216,15 @@ TEST_F(LogLostEntriesTest, ARestoreTakesOnlyEntriesThatTheLogHas) {
 }
 
 TEST_F(LogLostEntriesTest, ARestoredEntryDoesNotReleaseTheSegmentOfLaterOnes) {
-  LoseTheMiddle();
-  Write(RestoreRecord{Append(3, 5).entries});
-  Write(Compact(2));
+  Write(Append(1, 2));
   MoveOn();
-  RestartWithout({});
-  EXPECT_EQ(rig_.Read(kGroup, 3, 6).value(), Append(3, 6).entries);
+  Write(RestoreRecord{Append(1, 1).entries});
+  Write(Compact(0));
+  for (int restarts = 0; restarts < 2; ++restarts) {
+    MoveOn();
+    RestartWithout({});
+    ASSERT_EQ(rig_.Read(kGroup, 1, 2).value(), Append(1, 2).entries);
+  }
 }
 
 TEST_F(LogLostEntriesTest, ARewriteCarriesLostEntriesOutOfTheDamagedSegment) {

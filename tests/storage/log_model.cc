@@ -111,8 +111,11 @@ std::string LogModel::WhatIsWrong(RecoveredLog& log, Disk& disk, const std::stri
   for (const RecoveredGroup& found : log.recovery.groups) {
     if (!found.suspect) continue;
     ModelGroup& group = expected.groups_[found.group];
+    // An earlier tombstone is part of the state, which a suspect replica may have lost altogether.
+    const GroupState& state = log.groups.at(found.group).state();
+    const bool knows_nothing = state.generation.is_none() && state.lowest_allowed.is_none();
     group = {.replica = group.replica,
-             .lowest_allowed = group.lowest_allowed,
+             .lowest_allowed = knows_nothing ? ReplicaId() : group.lowest_allowed,
              .generation = found.generation,
              .hard_state = found.hard_state,
              .snapshot = found.snapshot,
