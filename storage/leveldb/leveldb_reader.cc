@@ -23,7 +23,7 @@ void SettleAfterRead(LevelDBDatabase& database) {
 }
 
 // Returns the tables that a restart would need, and fails if it could not find them.
-absl::StatusOr<std::vector<uint64_t>> ListTables(LevelDBEnv& env) {
+absl::StatusOr<std::vector<uint64_t>> TablesOfManifest(LevelDBEnv& env) {
   const LevelDBEnv::RemovalPause pause(env);
   FLOTILLA_ASSIGN_OR_RETURN(
       const DirState dir,
@@ -152,7 +152,7 @@ absl::StatusOr<bool> LevelDBView::CheckIndexes(size_t files_max) const {
   LevelDBEnv& env = *database_->env;
   std::vector<uint64_t>& tables = database_->unchecked_tables;
   if (tables.empty()) {
-    FLOTILLA_ASSIGN_OR_RETURN(tables, ListTables(env));
+    FLOTILLA_ASSIGN_OR_RETURN(tables, TablesOfManifest(env));
   }
   for (; files_max > 0 && !tables.empty(); --files_max) {
     const uint64_t table = tables.back();

@@ -1,4 +1,4 @@
-"""Repair in place: replicas that lose their vote, their data or their log while they are damaged."""
+"""Repair in place: damaged replicas that lose their vote, their data or their log."""
 
 from mutants import Change, Mutant
 
@@ -12,7 +12,8 @@ def of_repair(name: str, wrong: str, change: Change, expected: tuple[str, ...] =
 
 
 MUTANTS = [
-    of_repair("damaged_replica_never_leads", "A log that only damaged replicas have stays with them.",
+    of_repair("damaged_replica_never_leads",
+              "Damaged replicas keep the newest log to themselves.",
               Change("raft/member/member_state.cc", "if (abstains || lacks_payloads) return false;",
                      "if (abstains || lacks_state) return false;")),
     of_repair("replica_with_lost_entries_leads", "A leader sends empty commands for its lost ones.",

@@ -74,7 +74,7 @@ TEST_P(BadDisks, TheOtherReplicasOfTheNodeServeOn) {
     ASSERT_TRUE(disk.LoseSector(segment, at).ok());
   }
   scenario.Restart(rotten);
-  ASSERT_TRUE(scenario.Await([&] { return scenario.Seen("log_group_suspect") > 0; }));
+  ASSERT_TRUE(scenario.Await([&] { return scenario.Seen("log_entries_lost") > 0; }));
   ASSERT_TRUE(scenario.Await([&] { return metadata().has_value(); }));
   EXPECT_FALSE(metadata()->failed);
   scenario.AwaitAgreement();
