@@ -9,11 +9,11 @@
 #include "absl/functional/function_ref.h"
 #include "absl/status/statusor.h"
 #include "node/recovery/stopped_dir.h"
+#include "node/replica/start/replica_start.h"
 #include "storage/partial_state.h"
 
 namespace flotilla::node {
 
-LogIndex LastIndexOf(const storage::RecoveredGroup& group);
 // nullopt outside the log.
 std::optional<Term> TermAt(const storage::RecoveredGroup& group, LogIndex index);
 
