@@ -519,9 +519,9 @@ void Replica::Restart(const absl::Status& table_damage) {
 
 void Replica::Fail(const absl::Status& why) {
   if (shared_.phase.has_failed()) return;
+  Stop(why);
   context_.env.logger.Error(
       "replica_failed", {{"shard", shared_.shard}, {"error", std::string(StdView(why.message()))}});
-  Stop(why);
 }
 
 void Replica::Stop(const absl::Status& why) {

@@ -124,6 +124,7 @@ void TestNetwork::Collect(int node) {
   member.TakeOutputs();
   for (Message& message : member.TakeMessages()) in_flight_.push_back(std::move(message));
   for (const SnapshotRequest& request : member.TakeSnapshotRequests()) {
+    if (member.disk().lacks_state) continue;
     FLOTILLA_CHECK_GE(member.state().applied, request.at_least);
     const SnapshotMeta meta = member.core().MetaAt(member.state().applied);
     transfers_.push_back({request, member.self(), meta, member.state()});
