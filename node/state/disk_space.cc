@@ -34,7 +34,10 @@ uint64_t DiskSpace::ExtraReserve(const SpaceNeeds& needs, MonoTime now) {
     earlier_peak_bytes_ = std::exchange(peak_bytes_, 0);
   }
   const uint64_t needed = BytesToFlush(needs) + 2 * needs.largest_table_bytes + needs.shared_bytes;
-  peak_bytes_ = std::max(peak_bytes_, Beyond(needed, limits().CoveredByReserve()));
+  // It grows ahead of the need, because each growth costs a sync.
+  const uint64_t extra = Beyond(needed, limits().CoveredByReserve());
+  if (extra > std::max(peak_bytes_, earlier_peak_bytes_)) peak_bytes_ = extra + extra / 8;
+  peak_bytes_ = std::max(peak_bytes_, extra);
   return std::max(peak_bytes_, earlier_peak_bytes_);
 }
 
@@ -76,7 +79,9 @@ void DiskSpace::OnChecked(const SpaceReading& reading, const SpaceNeeds& needs) 
 bool DiskSpace::WantsEarlyCheck() const {
   if (is_check_requested_) return true;
   if (is_low_) return backlog_bytes_ > 0;
-  return TightRoom().has_value() || unchecked_bytes_ > unchecked_limit_ / 2;
+  // Another program may have taken all free space since the last check.
+  return TightRoom().has_value() ||
+         unchecked_bytes_ > std::min(unchecked_limit_ / 2, limits().ResumeMargin());
 }
 
 std::optional<uint64_t> DiskSpace::TightRoom() const {

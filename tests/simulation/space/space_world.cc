@@ -259,6 +259,8 @@ void SpaceWorld::FillDisks() {
       SimDisk& disk = host_.machine(node).disk();
       disk.SetCapacity(disk.UsedBytes() + plan_.min_free_bytes);
     }
+    // Simulated clients are fast enough to fill that within one tick.
+    world_.RunFor(std::chrono::seconds(1));
   } else {
     is_filling_ = true;
     KeepTakingFreeSpace();
