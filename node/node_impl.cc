@@ -105,6 +105,7 @@ absl::Status NodeImpl::Open() {
   options_.log.node = options_.node;
   options_.log.incarnation = dir_->identity().incarnation;
   options_.log.index_record = dir_->identity().cluster_version >= kv::kVersionWithIndexRecord;
+  options_.log.restatements = dir_->identity().cluster_version >= kv::kVersionWithRepairInPlace;
   storage::Recovery recovery;
   FLOTILLA_ASSIGN_OR_RETURN(
       log_, storage::Log::Open(
@@ -250,6 +251,7 @@ void NodeImpl::Tick() {
   }
   ReportProgress();
   transport_.Tick();
+  AdoptAvoidedPeers();
   broadcaster_.Tick(options_.tick);
   for (const auto& [peer, address] : peers_->addresses()) transport_.Seek(peer);
   for (const auto& [peer, record] : reporter_->nodes()) transport_.Seek(peer);
@@ -260,7 +262,10 @@ void NodeImpl::Tick() {
   replicas_->ReopenFailed();
   replicas_->ContinueKeeping();
   if (may_have_changed) replicas_->KeepMemoryBudgets();
-  was_ready_ = was_ready_ || Ready();
+  if (!was_ready_) {
+    ticks_with_leader_ += CountLeaders().led > 0;
+    was_ready_ = Ready();
+  }
   disk_->CheckSpaceWhenDue();
   if (state_.ticks % kTicksBetweenLogChecks == 0) {
     for (const ShardId shard : log_->GroupsPinningOldest()) replicas_->ShrinkLogOf(shard);
@@ -410,6 +415,8 @@ NodeStatus NodeImpl::Status() const {
   status.detail = detail_.empty() ? join_->Describe() : detail_;
   for (const auto& [node, address] : peers_->addresses()) status.peers.push_back(address);
   status.connected.assign(transport_.connected().begin(), transport_.connected().end());
+  status.stalled = transport_.Stalled();
+  status.relayed = transport_.Relayed();
   status.metadata = metadata_->Status();
   const auto list = [&status](ReplicaStatus replica) {
     if (replica.shard == kv::kMetadataShard) {
@@ -438,23 +445,33 @@ NodeStatus NodeImpl::Status() const {
   return status;
 }
 
-bool NodeImpl::Ready() const {
-  if (state_.phase != NodePhase::kServing || !replicas_->failed().empty() ||
-      replicas_->IsOpeningAny() || state_.disk_health.is_hung()) {
-    return false;
-  }
-  size_t led = 0;
-  size_t leaderless = 0;
+// A failed replica counts as neither, because the node still serves its other shards.
+NodeImpl::LeaderCount NodeImpl::CountLeaders() const {
+  LeaderCount count;
   for (const auto& [shard, replica] : replicas_->running()) {
-    if (replica->HasFailed()) return false;
-    if (replica->HasLeader()) {
-      ++led;
+    if (replica->HasFailed()) continue;
+    const std::set<NodeId>& avoided = state_.avoided_peers;
+    if (replica->HasLeader() &&
+        (avoided.empty() || !avoided.contains(replica->CurrentRoute().leader))) {
+      ++count.led;
     } else if (replica->HasState()) {
-      ++leaderless;
+      ++count.leaderless;
     }
   }
-  // A node that was ready once stays so while any of its shards has a leader.
-  return led > 0 && (leaderless == 0 || was_ready_);
+  return count;
+}
+
+bool NodeImpl::Ready() const {
+  if (state_.phase != NodePhase::kServing || replicas_->IsBootstrappingAny() ||
+      state_.disk_health.is_hung()) {
+    return false;
+  }
+  // A starting node waits for the elections of all its shards, but not for one that cannot succeed.
+  FLOTILLA_LIMIT(int64_t, kElectionsToAwait, 3, 1);
+  const bool has_waited =
+      was_ready_ || ticks_with_leader_ >= kElectionsToAwait * options_.raft.election_timeout_ticks;
+  const LeaderCount count = CountLeaders();
+  return count.led > 0 && (count.leaderless == 0 || has_waited);
 }
 
 }  // namespace flotilla::node

@@ -29,7 +29,9 @@ class ReplicaTable {
     std::vector<Generation> generations;
     absl::Status why;
     // If IsTransient(why), the replica is opened again from this time on.
-    MonoTime retry_at;
+    MonoTime retry_at{};
+    // If this is an error, it is opened without its tables.
+    absl::Status table_damage{};
   };
   struct Port {
     // Stops the node.
@@ -84,9 +86,8 @@ class ReplicaTable {
   const std::map<ShardId, std::shared_ptr<Replica>>& running() const { return running_; }
   const std::map<ShardId, FailedReplica>& failed() const { return failed_; }
   bool IsStartingAny() const { return !starting_.empty(); }
-  // Whether a replica is being bootstrapped or opened again. Callers may already ask for such a
-  // one.
-  bool IsOpeningAny() const;
+  // Whether a replica is being bootstrapped. Callers may already ask for such a one.
+  bool IsBootstrappingAny() const;
   // Whether a replica of the shard is here or was here.
   bool Knows(ShardId shard) const;
   // Whether this node has a replica of the shard, or has removed this one.
@@ -113,7 +114,7 @@ class ReplicaTable {
   std::shared_ptr<Replica> StopRunning(ShardId shard, const absl::Status& why);
   void Found(const sharding::ShardDescriptor& shard);
   void CreateEmpty(ShardId shard, ReplicaId replica);
-  void Failed(ShardId shard, FailedReplica failed);
+  void PutOffReopening(ShardId shard);
   void WriteTombstone(ShardId shard, ReplicaId replica, const std::vector<Generation>& generations);
   void RemoveStates(ShardId shard, const std::vector<Generation>& generations);
   // Whether the shard's replica has failed, be it closed or still running.

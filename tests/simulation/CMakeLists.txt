@@ -125,6 +125,7 @@ flotilla_library(simulation_worlds
     cluster/fault_atlas.cc
     cluster/oracle/cluster_oracle.cc
     cluster/oracle/group_oracle.cc
+    cluster/oracle/operator_judge.cc
     cluster/oracle/state_witness.cc
     cluster/oracle/watched_engine.cc
     cluster/oracle/watched_node.cc
@@ -136,12 +137,14 @@ flotilla_library(simulation_worlds
     cluster/world/convergence_check.cc
     cluster/world/core_healer.cc
     cluster/world/direct_callers.cc
+    cluster/world/health_judge.cc
     cluster/world/inspecting_runner.cc
     cluster/world/known_shards.cc
     cluster/world/leftover_check.cc
     cluster/world/library_clients.cc
     cluster/world/liveness_faults.cc
     cluster/world/log_audit.cc
+    cluster/world/log_loss_trials.cc
     cluster/world/machine_loss.cc
     cluster/world/member_changer.cc
     cluster/world/operation_requester.cc
@@ -188,6 +191,7 @@ flotilla_library(simulation_worlds
     cluster/fault_atlas.h
     cluster/oracle/cluster_oracle.h
     cluster/oracle/group_oracle.h
+    cluster/oracle/operator_judge.h
     cluster/oracle/state_witness.h
     cluster/oracle/watched_engine.h
     cluster/oracle/watched_node.h
@@ -201,12 +205,14 @@ flotilla_library(simulation_worlds
     cluster/world/core_healer.h
     cluster/world/direct_callers.h
     cluster/world/durable_log.h
+    cluster/world/health_judge.h
     cluster/world/inspecting_runner.h
     cluster/world/known_shards.h
     cluster/world/leftover_check.h
     cluster/world/library_clients.h
     cluster/world/liveness_faults.h
     cluster/world/log_audit.h
+    cluster/world/log_loss_trials.h
     cluster/world/machine_loss.h
     cluster/world/member_changer.h
     cluster/world/operation_requester.h
@@ -232,6 +238,7 @@ flotilla_library(simulation_worlds
     raft/raft_world.h
   DEPS
     flotilla::client_core
+    flotilla::health
     flotilla::history
     flotilla::map_engine
     flotilla::raft
@@ -266,9 +273,11 @@ flotilla_library(simulation_backup
     backup/ledger_writers.cc
     backup/live_restore_drill.cc
     backup/recovery_drill.cc
+    backup/recovery_tool.cc
     backup/served_check.cc
     backup/sim_backup_client.cc
     backup/stored_tree.cc
+    backup/table_damage.cc
     backup/tool_faults.cc
     backup/transfers.cc
     backup/write_ledger.cc
@@ -281,10 +290,12 @@ flotilla_library(simulation_backup
     backup/ledger_writers.h
     backup/live_restore_drill.h
     backup/recovery_drill.h
+    backup/recovery_tool.h
     backup/row_collector.h
     backup/served_check.h
     backup/sim_backup_client.h
     backup/stored_tree.h
+    backup/table_damage.h
     backup/tool_faults.h
     backup/transfers.h
     backup/write_ledger.h
@@ -305,6 +316,8 @@ flotilla_library(simulation_all
     worlds.cc
     cluster/healing_cluster.cc
     cluster/moving_world.cc
+    repair/disk_damage.cc
+    repair/repair_world.cc
     rollback/rollback_world.cc
     scrub/row_damage.cc
     scrub/scrub_world.cc
@@ -318,6 +331,8 @@ flotilla_library(simulation_all
     worlds.h
     cluster/healing_cluster.h
     cluster/moving_world.h
+    repair/disk_damage.h
+    repair/repair_world.h
     rollback/rollback_world.h
     scrub/row_damage.h
     scrub/scrub_world.h

@@ -22,11 +22,13 @@ flotilla_test(storage
     leveldb_overrides_test.cc
     leveldb_priority_test.cc
     leveldb_recovery_test.cc
+    leveldb_salvage_test.cc
     log_crash_test.cc
     log_damage_test.cc
     log_dump_test.cc
     log_faults_test.cc
     log_format_test.cc
+    log_lost_entries_test.cc
     log_model.cc
     log_model.h
     log_random_test.cc

@@ -31,6 +31,7 @@ void LogTrimmer::Tick() {
   ForgetDelivered();
   ReleaseBacklog();
   if (!shared_.phase.is_running() || !shared_.applier.has_state()) return;
+  if (unreadable_ > compacted_ && EnsureFlushed(unreadable_)) Compact(unreadable_);
   MaybeRest();
   ContinueReleasingLog();
   MaybeConfirmSize();

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <functional>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 
@@ -58,6 +59,8 @@ struct HostState {
   uint32_t cluster_version = 1;
   DiskHealth disk_health{};
   PeerClocks peer_clocks{};
+  // They answer heartbeats, but large messages do not get through (RelayingTransport::avoided).
+  std::set<NodeId> avoided_peers{};
   // The cluster's settings as they apply on this node (ClusterMetadata::Settings).
   sharding::ClusterSettings settings{};
 };
@@ -125,6 +128,7 @@ struct ReplicaContext {
     FLOTILLA_CHECK(!recalled.has_value() || recalled->group.generation != generation);
     return dir.GenerationPath(shard, generation);
   }
+  bool RepairsInPlace() const { return node.cluster_version >= kv::kVersionWithRepairInPlace; }
   // Whether writes are refused for want of space.
   bool LacksSpace() const { return space.is_low() || log.Status().disk_full; }
   // The free space that a snapshot or a split may take.

@@ -38,6 +38,9 @@ struct ItemKind {
   MessageKind operator()(const node::SnapshotData&) { return MessageKind::kSnapshotData; }
   MessageKind operator()(const node::SnapshotAnswer&) { return MessageKind::kSnapshotAnswer; }
   MessageKind operator()(const node::RepairRequest&) { return MessageKind::kRepairRequest; }
+  MessageKind operator()(const node::CopyRequest&) { return MessageKind::kRepairRequest; }
+  MessageKind operator()(const node::EntryRequest&) { return MessageKind::kRepairRequest; }
+  MessageKind operator()(const node::EntryAnswer&) { return MessageKind::kRepairRequest; }
   MessageKind operator()(const node::MembershipQuestion&) {
     return MessageKind::kMembershipQuestion;
   }
@@ -56,6 +59,7 @@ struct ItemKind {
   MessageKind operator()(const node::ProgressReport&) { return MessageKind::kProgressReport; }
   MessageKind operator()(const node::HistoryReport&) { return MessageKind::kHistoryReport; }
   MessageKind operator()(const node::WriteLimit&) { return MessageKind::kWriteLimit; }
+  MessageKind operator()(const node::LinkCheck&) { return MessageKind::kLinkCheck; }
   MessageKind operator()(const node::Broadcast&) { return MessageKind::kBroadcast; }
   MessageKind operator()(const node::BroadcastAnswer&) { return MessageKind::kBroadcastAnswer; }
   MessageKind operator()(const node::DiskReport&) { return MessageKind::kDiskReport; }
