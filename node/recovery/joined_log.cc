@@ -84,10 +84,6 @@ class ChangeFinder {
 
 }  // namespace
 
-LogIndex LastIndexOf(const storage::RecoveredGroup& group) {
-  return group.entries.empty() ? group.snapshot.index : group.entries.back().index;
-}
-
 std::optional<Term> TermAt(const storage::RecoveredGroup& group, LogIndex index) {
   if (index == group.snapshot.index) return group.snapshot.term;
   const auto entry = std::ranges::lower_bound(group.entries, index, {}, &raft::Entry::index);

@@ -13,7 +13,6 @@
 
 namespace flotilla::node {
 
-LogIndex LastIndexOf(const storage::RecoveredGroup& group);
 // nullopt outside the log.
 std::optional<Term> TermAt(const storage::RecoveredGroup& group, LogIndex index);
 
