@@ -9,6 +9,7 @@
 #include "absl/functional/function_ref.h"
 #include "absl/status/statusor.h"
 #include "node/recovery/stopped_dir.h"
+#include "node/replica/start/replica_start.h"
 #include "storage/partial_state.h"
 
 namespace flotilla::node {
