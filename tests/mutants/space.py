@@ -63,6 +63,6 @@ MUTANTS = [
     mutant("full_leader_leaves_followers_behind", "A full disk drops entries that followers need.",
            TRIMMER, "if (peer.recently_active && shared_", "if (false && shared_", STUCK, "space"),
     mutant("snapshot_holds_the_room", "Tables are rewritten under a checkpoint on a full disk.",
-           TRIMMER, "if (!backup_has_checkpoint_) sender_.Postpone(", "if (false) sender_.Postpone(",
+           TRIMMER, "if (!backup_has_checkpoint_) sender_", "if (false) sender_",
            STUCK, "space"),
 ]
