@@ -174,7 +174,8 @@ class NodeImpl final : public Node, public ClusterJoin::Listener {
   void Transmit(NodeId to, const PeerItem& item);
   // Logs which peers the transport has begun or ceased to avoid, and tells the replicas.
   void AdoptAvoidedPeers();
-  // Whether the message would let an avoided peer lead a shard that can do without it.
+  // Whether the message would let an avoided peer lead a shard that can do without it. It may
+  // start a pre-vote to find that out.
   bool ShouldIgnore(NodeId from, const raft::Message& message);
   // Hands one item of a peer's message to the part that it is for (node_peers.cc).
   void Deliver(NodeId from, PeerItem item);
@@ -231,8 +232,12 @@ class NodeImpl final : public Node, public ClusterJoin::Listener {
   std::vector<NodeId> shard_peers_;
   // Votes and requests for them wait here while ClusterJoin::awaits_witnesses.
   std::vector<std::pair<NodeId, raft::Message>> held_votes_;
-  // Since when each shard has ignored an avoided peer without hearing from any other member.
-  std::map<ShardId, MonoTime> ignoring_since_;
+  // While any peer is avoided: whether a shard has other replicas that could elect a leader.
+  struct Succession {
+    MonoTime has_support_until = MonoTime::min();
+    MonoTime next_pre_vote_at = MonoTime::min();
+  };
+  std::map<ShardId, Succession> successions_;
   // The last report of progress to the peers in `shard_peers_`, and to all the others.
   struct SentProgress {
     ProgressReport report;

@@ -20,10 +20,10 @@ namespace {
 // with heartbeats. The others need the reports only to refuse outdated copies.
 FLOTILLA_LIMIT(Duration, kBetweenProgressReports, 200ms, 50ms);
 FLOTILLA_LIMIT(Duration, kBetweenProgressReportsToOthers, 2s, 500ms);
-// The other replicas may have failed, and a leader that passes only small messages is better than
-// none. So a replica that hears from none of them listens again, and later tries once more.
-FLOTILLA_LIMIT(Duration, kIgnoresAloneFor, 5s, 4s);
-FLOTILLA_LIMIT(Duration, kIgnoresAgainAfter, 20s, 10s);
+// For how long a message shows that another replica could help to replace an avoided leader, and
+// how often a replica that has had none makes itself known.
+FLOTILLA_LIMIT(Duration, kSoundMemberCountsFor, 4s, 3s);
+FLOTILLA_LIMIT(Duration, kBetweenPreVotesAgainstLeader, 500ms, 100ms);
 
 bool ClaimsLeadership(const raft::Message& message) {
   return std::holds_alternative<raft::VoteRequest>(message.body) ||
@@ -213,17 +213,19 @@ void NodeImpl::AdoptAvoidedPeers() {
   for (const NodeId peer : state_.avoided_peers) {
     if (!before.contains(peer)) env_.logger.Error("peer_avoided", {{"peer", peer}});
   }
-  ignoring_since_.clear();
+  if (state_.avoided_peers.empty()) successions_.clear();
 }
 
 // The followers decide, because only they know whether they reach each other. To Raft these
 // messages are merely lost. The peer's answers still count, so it remains a voter.
 bool NodeImpl::ShouldIgnore(NodeId from, const raft::Message& message) {
+  if (transport_.avoided().empty()) return false;
+  const MonoTime now = env_.clock.Now();
   if (!transport_.avoided().contains(from)) {
-    ignoring_since_.erase(message.group);
+    successions_[message.group].has_support_until = now + kSoundMemberCountsFor;
     return false;
   }
-  const Replica* const replica = replicas_->Find(message.group);
+  Replica* const replica = replicas_->Find(message.group);
   if (replica == nullptr || !ClaimsLeadership(message)) return false;
   const raft::Configuration& group = replica->configuration();
   std::set<ReplicaId> sound;
@@ -234,10 +236,15 @@ bool NodeImpl::ShouldIgnore(NodeId from, const raft::Message& message) {
   const auto is_sound = [&sound](ReplicaId member) { return sound.contains(member); };
   // A replica that awaits its first snapshot knows no voters, but the others may need its vote.
   if (!group.voters.empty() && !raft::IsQuorum(group, is_sound)) return false;
-  const MonoTime now = env_.clock.Now();
-  MonoTime& since = ignoring_since_.try_emplace(message.group, now).first->second;
-  if (now - since > kIgnoresAgainAfter) since = now;
-  return now - since < kIgnoresAloneFor;
+  Succession& succession = successions_[message.group];
+  if (now < succession.has_support_until) return true;
+  // The other replicas may have failed although their nodes run. The leader then has to stay: it
+  // still serves reads, which it could not do in a new term. A pre-vote disturbs nobody.
+  if (!IsAboutVotes(message) && now >= succession.next_pre_vote_at) {
+    succession.next_pre_vote_at = now + kBetweenPreVotesAgainstLeader;
+    replica->Campaign();
+  }
+  return false;
 }
 
 void NodeImpl::Deliver(NodeId from, PeerItem item) {

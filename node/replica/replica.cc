@@ -227,6 +227,7 @@ void Replica::Obey(const ShardOrder& order) {
 }
 
 void Replica::Campaign() {
+  if (!shared_.phase.is_running()) return;
   shared_.core.Campaign();
   shared_.RequestTurn();
 }

@@ -81,6 +81,7 @@ inline constexpr RegressionSeed kTransactionRegressions[] = {
 };
 
 inline constexpr RegressionSeed kStoreRegressions[] = {
+    {215, "the empty replica of a child kept a leader whose large messages did not arrive"},
     {53320026, "the checker allowed no forbidden command in a pipeline whose replies were lost"},
     {1798702230916, "a watch waited for a lost renewal until its range had lapsed"},
     {1798690457933, "the healing missed a replica that a disk error stopped only afterwards"},

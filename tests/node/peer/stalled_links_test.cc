@@ -96,7 +96,7 @@ TEST_F(StalledLinksTest, IfAllLinksAreBadTheLeaderStaysAndServesReads) {
   EXPECT_EQ(rig_.Get(first_, "small"), "1");
 }
 
-TEST_F(StalledLinksTest, TheNodeLeadsAgainIfNoOtherCan) {
+TEST_F(StalledLinksTest, TheLeaderStaysAndServesReadsIfAnotherReplicaHasFailed) {
   Start();
   ASSERT_TRUE(rig_.Put(first_, "small", "1").error.ok());
   // Its link stays sound, but its replica fails at the next write.
