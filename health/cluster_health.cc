@@ -177,14 +177,27 @@ class HealthCheck {
     return replica.state != "silent" || FollowsLeader(replica.node_id, shard);
   }
 
-  bool HasFullDisk(uint64_t node) const {
+  // A damaged replica goes on voting while it is repaired, and then answers its leader.
+  bool VotesDuringRepair(const ShardReplica& replica, const ShardStatus& shard) const {
+    const NodeStatus* const leader = AnswerOf(shard.leader_node_id);
+    if (replica.state != "failed" || leader == nullptr) return false;
+    for (const ReplicaStatus& led : health::AllReplicasOf(*leader)) {
+      if (led.shard_id != shard.shard_id) continue;
+      const auto member = std::ranges::find(led.members, replica.node_id, &MemberProgress::node_id);
+      return member != led.members.end() && member->active;
+    }
+    return false;
+  }
+
+  bool RefusesWrites(uint64_t node) const {
     const NodeStatus* const answer = AnswerOf(node);
-    return answer != nullptr && answer->disk_full;
+    return answer != nullptr && (answer->disk_full || !answer->disk_write_error.empty());
   }
 
   void ExamineShard(const ShardStatus& shard) {
     uint64_t voters = 0;
     uint64_t live = 0;
+    uint64_t in_repair = 0;
     // A voter on a full disk refuses snapshots, so it may be unable to stand in for another.
     std::set<uint64_t> with_room;
     for (const ShardReplica& replica : shard.replicas) {
@@ -192,24 +205,27 @@ class HealthCheck {
       ++voters;
       if (IsLiveVoter(replica, shard)) {
         ++live;
-        if (!HasFullDisk(replica.node_id)) with_room.insert(replica.node_id);
+        if (!RefusesWrites(replica.node_id)) with_room.insert(replica.node_id);
       }
+      if (VotesDuringRepair(replica, shard)) ++in_repair;
       ExamineVoter(replica, shard);
     }
     const uint64_t majority = voters / 2 + 1;
+    const bool has_majority = live + in_repair >= majority;
     // The node that fails next may be the relay between two others.
     const uint64_t reliable = links_.CountLinked(with_room);
     Tolerate(reliable >= majority ? reliable - majority : 0);
     // A cluster keeps serving while its metadata shard is down.
-    const bool serves = live >= majority && shard.leader_node_id != 0;
+    const bool serves = has_majority && shard.leader_node_id != 0;
     if (!serves && shard.shard_id != 0) unavailable_ = true;
+    remedies_[shard.shard_id] = RemedyForFailure(shard, has_majority);
     const uint64_t wanted = WantedVoters(shard);
     if (voters > 0 && voters < wanted) under_replicated_.push_back(shard.shard_id);
     const std::string of_voters = std::to_string(live) + " of " + CountOf(voters, "voter") + " up";
     if (voters == 0) {
       AddOfShard(shard.shard_id, "shard_without_quorum", 0,
                  "no majority, and no replica that answers knows the voters");
-    } else if (live < majority) {
+    } else if (!has_majority) {
       AddOfShard(shard.shard_id, "shard_without_quorum", 0, "no majority, " + of_voters);
     } else if (shard.leader_node_id == 0) {
       AddOfShard(shard.shard_id, "shard_without_leader", 0, "no leader answers, " + of_voters);
@@ -223,10 +239,6 @@ class HealthCheck {
 
   void ExamineVoter(const ShardReplica& replica, const ShardStatus& shard) {
     const std::string on = " on " + NameOf(replica.node_id);
-    if (replica.state == "failed") {
-      AddOfShard(shard.shard_id, "replica_failed", replica.node_id,
-                 "the replica" + on + " has failed" + WhyFailed(replica, shard));
-    }
     const bool live = IsLiveVoter(replica, shard);
     if (live && replica.state == "snapshot") {
       AddOfShard(shard.shard_id, "replica_lagging", replica.node_id,
@@ -238,13 +250,32 @@ class HealthCheck {
     }
   }
 
-  std::string WhyFailed(const ShardReplica& replica, const ShardStatus& shard) const {
-    const NodeStatus* const answer = AnswerOf(replica.node_id);
-    if (answer == nullptr) return "";
-    for (const ReplicaStatus& known : answer->replicas) {
-      if (known.shard_id == shard.shard_id) return ": " + known.failure;
+  // A recovery stops the cluster and may lose writes, so it comes after the nodes that may return.
+  const char* RemedyForFailure(const ShardStatus& shard, bool has_majority) const {
+    if (has_majority) {
+      return "check that node's disk; the replica is reopened or repaired automatically";
     }
-    return "";
+    const auto is_away = [this](const auto& node) { return AnswerOf(node.first) == nullptr; };
+    const auto is_member = [&shard](const auto& node) {
+      return shard.replicas.empty() ||
+             std::ranges::count(shard.replicas, node.first, &ShardReplica::node_id) > 0;
+    };
+    if (std::ranges::any_of(nodes_,
+                            [&](const auto& node) { return is_away(node) && is_member(node); })) {
+      return "check that node's disk, and bring back the nodes that are down; if they are lost, "
+             "see flotilla debug recover in docs/disaster-recovery.md";
+    }
+    return "check that node's disk; if the shard stays down, stop all nodes and run flotilla debug "
+           "recover, or restore a backup (docs/disaster-recovery.md)";
+  }
+
+  // A replica that could not be opened knows neither its slots nor its members, so this goes by the
+  // node's report and not by the shard's.
+  void ExamineFailure(const ReplicaStatus& replica, uint64_t node_id) {
+    if (replica.failure.empty()) return;
+    AddOfShard(replica.shard_id, "replica_failed", node_id,
+               "the replica on " + NameOf(node_id) + " has failed: " + replica.failure + "; " +
+                   remedies_[replica.shard_id]);
   }
 
   // The nodes of one host count once, because they can hold only one replica of a shard.
@@ -387,8 +418,10 @@ class HealthCheck {
     ExamineDisk(status);
     ExamineCertificate(status);
     ExamineKept(status);
-    for (const ReplicaStatus& replica : status.replicas) ExamineRows(replica, node.node_id);
-    if (status.directory.replica.has_value()) ExamineRows(*status.directory.replica, node.node_id);
+    for (const ReplicaStatus& replica : health::AllReplicasOf(status)) {
+      ExamineFailure(replica, node.node_id);
+      ExamineRows(replica, node.node_id);
+    }
     for (const NameFailure& failure : status.unresolved_names) {
       Add("name_unresolved", node.node_id,
           name + " cannot resolve the name " + failure.name + ": " + failure.why);
@@ -440,6 +473,15 @@ class HealthCheck {
     if (status.disk_hung) Add("disk_hung", status.node_id, disk + " is hung: writes do not return");
     if (status.disk_slow) {
       Warn("disk_slow", status.node_id, disk + " is much slower than those of its peers");
+    }
+    if (!status.disk_write_error.empty()) {
+      Add("disk_unwritable", status.node_id,
+          disk + " refuses all writes (" + status.disk_write_error +
+              "); the node stops when its log must write, so repair or remount the file system");
+    }
+    if (status.disk_out_of_inodes) {
+      return Add("disk_full", status.node_id,
+                 disk + " is full: it has run out of inodes; remove other programs' files");
     }
     if (status.disk_full) return Add("disk_full", status.node_id, disk + " is full");
     const NodeResources resources = status.resources.value_or(NodeResources());
@@ -493,7 +535,8 @@ class HealthCheck {
   std::map<uint64_t, ClusterNode> nodes_;
   std::map<uint64_t, const NodeStatus*> answers_;
   std::map<Finding, std::vector<uint64_t>> of_shards_;
-  std::vector<uint64_t> under_replicated_;  // shards
+  std::vector<uint64_t> under_replicated_;    // shards
+  std::map<uint64_t, std::string> remedies_;  // for a failed replica, by shard
   ClusterHealth health_;
   bool recovered_ = false;
   bool unavailable_ = false;

@@ -49,6 +49,7 @@ flotilla_library(node
     placement/step_end.cc
     replica/leader_maintenance.cc
     replica/replica.cc
+    replica/replica_repair.cc
     replica/replica_report.cc
     replica/snapshot_installer.cc
     replica/log/backup_readers.cc
@@ -58,6 +59,7 @@ flotilla_library(node
     replica/members/repairs.cc
     replica/members/replica_membership.cc
     replica/serving/load_meter.cc
+    replica/serving/low_disk_admission.cc
     replica/serving/replica_reads.cc
     replica/serving/replica_requests.cc
     replica/serving/replica_writes.cc
@@ -72,6 +74,7 @@ flotilla_library(node
     replica/start/replica_keeping.cc
     replica/start/replica_reopen.cc
     replica/start/replica_start.cc
+    replica/start/table_check.cc
     requests/divided_get.cc
     requests/forwarder.cc
     requests/freshness.cc
@@ -90,6 +93,7 @@ flotilla_library(node
     state/data_dir.cc
     state/disk_health.cc
     state/disk_probe.cc
+    state/disk_space.cc
     state/reap_pace.cc
     state/outage_watch.cc
     state/peer_file.cc
@@ -142,6 +146,7 @@ flotilla_library(node
     api/retry_policy.h
     api/request_tracer.h
     api/stage_observer.h
+    api/space_limits.h
     api/status.h
     api/transfer_meter.h
     api/upgrade_report.h
@@ -156,6 +161,7 @@ flotilla_library(node
     peer/outbox.h
     peer/peer_clocks.h
     peer/relaying_transport.h
+    peer/repair_messages.h
     peer/request_codec.h
     peer/scrub_messages.h
     peer/shard_order.h
@@ -175,6 +181,7 @@ flotilla_library(node
     replica/apply_queue.h
     replica/leader_maintenance.h
     replica/replica.h
+    replica/replica_repair.h
     replica/snapshot_installer.h
     replica/log/backup_readers.h
     replica/log/log_trimmer.h
@@ -183,6 +190,7 @@ flotilla_library(node
     replica/members/repairs.h
     replica/members/replica_membership.h
     replica/serving/load_meter.h
+    replica/serving/low_disk_admission.h
     replica/serving/replica_reads.h
     replica/serving/replica_requests.h
     replica/serving/replica_writes.h
@@ -200,6 +208,7 @@ flotilla_library(node
     replica/start/replica_keeping.h
     replica/start/replica_reopen.h
     replica/start/replica_start.h
+    replica/start/table_check.h
     requests/divided_get.h
     requests/forwarder.h
     requests/freshness.h
@@ -221,6 +230,7 @@ flotilla_library(node
     state/data_dir.h
     state/disk_health.h
     state/disk_probe.h
+    state/disk_space.h
     state/history_pace.h
     state/leaving_dirs.h
     state/reap_pace.h
@@ -260,23 +270,35 @@ flotilla_library(node
 # Works on the folders of stopped nodes; only the command-line tool links it.
 flotilla_library(node_recovery
   SOURCES
+    recovery/assembled_rows.cc
+    recovery/assembly.cc
     recovery/dir_survey.cc
+    recovery/joined_log.cc
     recovery/offline_log.cc
     recovery/offline_recovery.cc
     recovery/open_txns.cc
     recovery/recovery_plan.cc
+    recovery/remaining_rows.cc
+    recovery/replica_sources.cc
     recovery/revived_state.cc
+    recovery/shard_loss.cc
     recovery/stopped_dir.cc
     recovery/survey.cc
     recovery/survivors.cc
   HEADERS
+    recovery/assembled_rows.h
+    recovery/assembly.h
     recovery/dir_survey.h
+    recovery/joined_log.h
     recovery/log_time_bound.h
     recovery/offline_log.h
     recovery/offline_recovery.h
     recovery/open_txns.h
     recovery/recovery_plan.h
+    recovery/remaining_rows.h
+    recovery/replica_sources.h
     recovery/revived_state.h
+    recovery/shard_loss.h
     recovery/stopped_dir.h
     recovery/survey.h
     recovery/survivors.h

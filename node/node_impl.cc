@@ -105,6 +105,7 @@ absl::Status NodeImpl::Open() {
   options_.log.node = options_.node;
   options_.log.incarnation = dir_->identity().incarnation;
   options_.log.index_record = dir_->identity().cluster_version >= kv::kVersionWithIndexRecord;
+  options_.log.restatements = dir_->identity().cluster_version >= kv::kVersionWithRepairInPlace;
   storage::Recovery recovery;
   FLOTILLA_ASSIGN_OR_RETURN(
       log_, storage::Log::Open(
@@ -158,6 +159,7 @@ ReplicaContext NodeImpl::MakeContext(Generation next_generation) {
           .pacing = pacing_,
           .metrics = metrics_,
           .dir = *dir_,
+          .space = space_,
           .log = *log_,
           .retired = *retired_,
           .reclaimer = *reclaimer_,
@@ -232,7 +234,7 @@ void NodeImpl::Tick() {
   ++state_.ticks;
   state_.replicas = replicas_->running().size();
   const int64_t period = env_.clock.Now().time_since_epoch() / kIdleInterval;
-  state_.ticks_idle_replicas = std::exchange(idle_period_, period) != period || state_.disk_low ||
+  state_.ticks_idle_replicas = std::exchange(idle_period_, period) != period || space_.is_low() ||
                                state_.phase != NodePhase::kServing;
   // The loop walks a copy, because a tick may remove a replica.
   std::vector<std::shared_ptr<Replica>> replicas;
@@ -260,15 +262,18 @@ void NodeImpl::Tick() {
   replicas_->ReopenFailed();
   replicas_->ContinueKeeping();
   if (may_have_changed) replicas_->KeepMemoryBudgets();
-  was_ready_ = was_ready_ || Ready();
+  if (!was_ready_) {
+    ticks_with_leader_ += CountLeaders().led > 0;
+    was_ready_ = Ready();
+  }
   disk_->CheckSpaceWhenDue();
   if (state_.ticks % kTicksBetweenLogChecks == 0) {
     for (const ShardId shard : log_->GroupsPinningOldest()) replicas_->ShrinkLogOf(shard);
   }
-  if (state_.disk_low) {
+  if (space_.is_low()) {
     const bool is_urgent = log_->Status().disk_full || context_->RoomForCopies() == 0;
     const uint64_t ticks = is_urgent ? kTicksBetweenLogChecks : kTicksBetweenSavings;
-    if (state_.ticks % ticks == 0) replicas_->SaveLogSpace();
+    if (state_.ticks % ticks == 0 || space_.IsBacklogLarge()) replicas_->SaveLogSpace();
   }
   if (state_.phase == NodePhase::kServing && state_.ticks % kTicksBetweenFoundings == 0) {
     replicas_->FoundMissing();
@@ -435,29 +440,38 @@ NodeStatus NodeImpl::Status() const {
   status.log = log_->Status();
   status.log.disk_full = context_->LacksSpace();
   status.disk = state_.disk_health.status();
+  status.disk.lacks_inodes = space_.lacks_inodes();
   status.kept = replicas_->kept();
   return status;
 }
 
-bool NodeImpl::Ready() const {
-  if (state_.phase != NodePhase::kServing || !replicas_->failed().empty() ||
-      replicas_->IsOpeningAny() || state_.disk_health.is_hung()) {
-    return false;
-  }
-  size_t led = 0;
-  size_t leaderless = 0;
+// A failed replica counts as neither, because the node still serves its other shards.
+NodeImpl::LeaderCount NodeImpl::CountLeaders() const {
+  LeaderCount count;
   for (const auto& [shard, replica] : replicas_->running()) {
-    if (replica->HasFailed()) return false;
+    if (replica->HasFailed()) continue;
     const std::set<NodeId>& avoided = state_.avoided_peers;
     if (replica->HasLeader() &&
         (avoided.empty() || !avoided.contains(replica->CurrentRoute().leader))) {
-      ++led;
+      ++count.led;
     } else if (replica->HasState()) {
-      ++leaderless;
+      ++count.leaderless;
     }
   }
-  // A node that was ready once stays so while any of its shards has a leader.
-  return led > 0 && (leaderless == 0 || was_ready_);
+  return count;
+}
+
+bool NodeImpl::Ready() const {
+  if (state_.phase != NodePhase::kServing || replicas_->IsBootstrappingAny() ||
+      state_.disk_health.is_hung()) {
+    return false;
+  }
+  // A starting node waits for the elections of all its shards, but not for one that cannot succeed.
+  FLOTILLA_LIMIT(int64_t, kElectionsToAwait, 3, 1);
+  const bool has_waited =
+      was_ready_ || ticks_with_leader_ >= kElectionsToAwait * options_.raft.election_timeout_ticks;
+  const LeaderCount count = CountLeaders();
+  return count.led > 0 && (count.leaderless == 0 || has_waited);
 }
 
 }  // namespace flotilla::node

@@ -47,6 +47,20 @@ void DeliverSnapshotItem(ReplicaTable& replicas, PeerItem& item) {
   }
 }
 
+void DeliverRepairItem(ReplicaTable& replicas, NodeId from, PeerItem& item) {
+  const auto repair_of = [&](const auto& sent) {
+    Replica* const replica = sent.from.node == from ? replicas.Find(sent.group) : nullptr;
+    return replica == nullptr ? nullptr : &replica->repair();
+  };
+  if (const auto* copy = std::get_if<CopyRequest>(&item)) {
+    if (auto* repair = repair_of(*copy)) repair->OnCopyRequest(*copy);
+  } else if (const auto* request = std::get_if<EntryRequest>(&item)) {
+    if (auto* repair = repair_of(*request)) repair->OnEntryRequest(*request);
+  } else if (auto* answer = std::get_if<EntryAnswer>(&item)) {
+    if (auto* repair = repair_of(*answer)) repair->OnEntryAnswer(std::move(*answer));
+  }
+}
+
 }  // namespace
 
 void NodeImpl::OnJoined() {
@@ -66,6 +80,7 @@ void NodeImpl::OnClusterVersion(uint32_t version) {
   transport_.SetClusterVersion(version);
   outbox_.SetClusterVersion(version);
   if (version >= kv::kVersionWithIndexRecord) log_->BeginIndexRecords();
+  if (version >= kv::kVersionWithRepairInPlace) log_->BeginRestatements();
   if (version >= kv::kVersionWithRememberedPeers) rollback_->Begin(log_->Status().durable_lsn);
   metrics_.cluster_version.Set(version);
 }
@@ -171,7 +186,9 @@ void NodeImpl::AskForClock(NodeId peer) {
   if (!question.has_value()) return;
   context_->Send(peer, *question);
   if (state_.cluster_version >= kv::kVersionWithDiskReports) {
-    context_->Send(peer, state_.disk_health.Report());
+    DiskReport report = state_.disk_health.Report();
+    report.lacks_space = space_.is_low() && state_.cluster_version >= kv::kVersionWithSpaceReports;
+    context_->Send(peer, report);
   }
 }
 
@@ -312,6 +329,7 @@ void NodeImpl::Deliver(NodeId from, PeerItem item) {
     broadcaster_.OnAnswer(from, std::move(*heard));
   } else {
     DeliverSnapshotItem(*replicas_, item);
+    DeliverRepairItem(*replicas_, from, item);
     DeliverReading(from, item);
   }
 }

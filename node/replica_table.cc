@@ -43,10 +43,9 @@ void ReplicaTable::Open(const storage::Recovery& recovery) {
       context_.env.logger.Error(
           "replica_failed",
           {{"shard", group.group}, {"error", std::string(StdView(start.status().message()))}});
-      Failed(group.group, {.replica = group.replica,
-                           .generations = spared[group.group],
-                           .why = start.status(),
-                           .retry_at = {}});
+      failed_[group.group] = {
+          .replica = group.replica, .generations = spared[group.group], .why = start.status()};
+      PutOffReopening(group.group);
       continue;
     }
     Run(*std::move(start));
@@ -73,6 +72,13 @@ void ReplicaTable::Run(ReplicaStart start) {
   context_.env.logger.Info(
       "replica_started",
       {{"shard", shard}, {"replica", start.raft.self.replica}, {"applied", start.raft.applied}});
+  if (start.raft.lacks_state) {
+    const absl::Status damage = ReplicaRepair::DamageOf(start);
+    context_.env.logger.Error(
+        "replica_failed", {{"shard", shard}, {"error", std::string(StdView(damage.message()))}});
+    // Damage that passes the check of the tables, and stops the replica again, waits ever longer.
+    start.check_tables_at = reopen_backoffs_[shard].Failed(context_.env.clock.Now());
+  }
   running_[shard] = Replica::Create(std::move(start), context_);
   by_shard_[shard] = running_[shard].get();
   context_.retries.Wake();
@@ -153,26 +159,29 @@ void ReplicaTable::OnFailed(ShardId shard, ReplicaId replica) {
   if (const auto cause = it->second->KeepCause()) return Keep(shard, *cause, /*is_removed=*/false);
   const absl::Status why = it->second->failure();
   if (!IsTransient(why)) return;
+  if (it->second->restart_with().has_value()) {
+    const absl::Status table_damage = *StopRunning(shard, why)->restart_with();
+    failed_.at(shard).table_damage = table_damage;
+    return;
+  }
   // The engine spaces out the jobs that run out of space, and reads must not wait for that.
   if (context_.LacksSpace()) reopen_backoffs_.erase(shard);
   StopRunning(shard, why);
+  PutOffReopening(shard);
 }
 
 std::shared_ptr<Replica> ReplicaTable::StopRunning(ShardId shard, const absl::Status& why) {
   std::shared_ptr<Replica> replica = std::move(running_.extract(shard).mapped());
   by_shard_.erase(shard);
-  Failed(shard, {.replica = replica->self().replica,
-                 .generations = {replica->installer().generation(),
-                                 replica->installer().next_generation()},
-                 .why = why,
-                 .retry_at = {}});
+  failed_[shard] = {
+      .replica = replica->self().replica,
+      .generations = {replica->installer().generation(), replica->installer().next_generation()},
+      .why = why};
   return replica;
 }
 
-void ReplicaTable::Failed(ShardId shard, FailedReplica failed) {
-  FLOTILLA_CHECK(!running_.contains(shard));
-  failed.retry_at = reopen_backoffs_[shard].Failed(context_.env.clock.Now());
-  failed_[shard] = std::move(failed);
+void ReplicaTable::PutOffReopening(ShardId shard) {
+  failed_.at(shard).retry_at = reopen_backoffs_[shard].Failed(context_.env.clock.Now());
 }
 
 void ReplicaTable::ReopenFailed() {
@@ -184,21 +193,20 @@ void ReplicaTable::ReopenFailed() {
     if (context_.retired.IsOpen(context_.dir.ShardPath(shard))) continue;
     if (!starting_.emplace(shard, nullptr).second) continue;
     starting_[shard] = ReopenReplica(
-        shard, context_,
-        lifetime_.Guard(
-            [this, id = shard, again = failed](absl::StatusOr<ReplicaStart> start) mutable {
-              starting_.erase(id);
-              if (start.ok()) {
-                failed_.erase(id);
-                Run(*std::move(start));
-                return;
-              }
-              context_.env.logger.Error(
-                  "replica_reopen_failed",
-                  {{"shard", id}, {"error", std::string(StdView(start.status().message()))}});
-              again.why = start.status();
-              Failed(id, std::move(again));
-            }));
+        shard, failed.table_damage, context_,
+        lifetime_.Guard([this, id = shard](absl::StatusOr<ReplicaStart> start) {
+          starting_.erase(id);
+          if (start.ok()) {
+            failed_.erase(id);
+            Run(*std::move(start));
+            return;
+          }
+          context_.env.logger.Error(
+              "replica_reopen_failed",
+              {{"shard", id}, {"error", std::string(StdView(start.status().message()))}});
+          failed_.at(id).why = start.status();
+          PutOffReopening(id);
+        }));
   }
 }
 
@@ -269,7 +277,7 @@ void ReplicaTable::KeepMemoryBudgets() {
     replica->trimmer().SetMemoryShare(share);
     shards.push_back(replica->trimmer().Flushable());
   }
-  const uint64_t budget = UsableMemtableBudget(context_.options, context_.node.free_disk_bytes);
+  const uint64_t budget = UsableMemtableBudget(context_.options, context_.space.free_bytes());
   for (const ShardId shard : ShardsToFlush(std::move(shards), budget, context_.options.node)) {
     Find(shard)->trimmer().RequestFlush();
   }
@@ -277,7 +285,7 @@ void ReplicaTable::KeepMemoryBudgets() {
 
 void ReplicaTable::ShrinkLogOf(ShardId shard) {
   // On a full disk, RewriteFailed decides whether a failed replica's entries fit.
-  if (context_.node.disk_low && HasFailed(shard)) return;
+  if (context_.space.is_low() && HasFailed(shard)) return;
   if (Replica* replica = Find(shard)) {
     replica->trimmer().ShrinkLog();
   } else {
@@ -292,7 +300,7 @@ void ReplicaTable::SaveLogSpace() {
   // A few bytes are not worth a flush of every shard. But a log without space for its next segment
   // refuses deletes until it can reuse an old one.
   const uint64_t few_bytes =
-      std::min(context_.options.log.segment_bytes, context_.options.disk_reserve_bytes / 8);
+      std::min(context_.options.log.segment_bytes, context_.options.space.NegligibleLog());
   if (log.closed_bytes <= (log.disk_full ? 0 : few_bytes)) return;
   // Rewriting the records of the other groups would only use up the last space.
   const std::vector<ShardId> pinning = context_.log.GroupsPinningClosed();
@@ -327,8 +335,7 @@ void ReplicaTable::RewriteFailed(const std::vector<ShardId>& pinning, uint64_t c
 // free any.
 int ReplicaTable::CountWorthRewriting(const std::vector<ShardId>& pinning,
                                       uint64_t closed_bytes) const {
-  // The rewrites take space before they free any, so a quarter is left for flushes.
-  const uint64_t room = context_.node.free_disk_bytes / 4 * 3;
+  const uint64_t room = context_.space.RoomForFailedReplicas();
   int count = 0;
   uint64_t written = 0;
   for (size_t i = 0; i < pinning.size() && HasFailed(pinning[i]); ++i) {
@@ -368,9 +375,10 @@ Replica* ReplicaTable::Owning(sharding::Slot slot) const {
   return nullptr;
 }
 
-bool ReplicaTable::IsOpeningAny() const {
-  return std::any_of(starting_.begin(), starting_.end(),
-                     [](const auto& each) { return each.second != nullptr; });
+bool ReplicaTable::IsBootstrappingAny() const {
+  return std::ranges::any_of(starting_, [this](const auto& each) {
+    return each.second != nullptr && !failed_.contains(each.first);
+  });
 }
 
 bool ReplicaTable::Knows(ShardId shard) const {

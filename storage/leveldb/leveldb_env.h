@@ -73,6 +73,7 @@ class LevelDBEnv final : public leveldb::Env {
              DurableListener listener);
 
   const std::string& path() const { return dir_; }
+  Disk& disk() const { return world_.disk; }
 
   // --- What the engine tells and asks.
 
@@ -86,6 +87,8 @@ class LevelDBEnv final : public leveldb::Env {
   CompactionPlan plan() const;
   // The free space when the running job began.
   uint64_t FreeBytesOfJob() const;
+  // Whether a flush or a compaction might be unable to create its files. It asks the disk.
+  bool LacksInodes() const;
   // A flush leaves out the versions of rows that were replaced before the oldest snapshot.
   void BeforeSnapshot();
   void SnapshotReleased(uint64_t sequence);

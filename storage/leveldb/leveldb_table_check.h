@@ -15,6 +15,9 @@ namespace flotilla::storage {
 
 bool IsLevelDBTable(std::string_view file_name);
 
+// LevelDB stores checksums masked, because it computes checksums over data that holds checksums.
+inline uint32_t MaskCrc(uint32_t crc) { return ((crc >> 15) | (crc << 17)) + 0xa282ead8u; }
+
 // A plain block begins with a row that shares 0 bytes with the key before it, and a compressed one
 // with its plain size.
 inline bool IsCompressedBlock(std::string_view start) { return !start.empty() && start[0] != 0; }
@@ -32,6 +35,9 @@ absl::StatusOr<TableIdentity> IdentifyTable(const File& file, const std::string&
 absl::Status CheckSameTable(const TableIdentity& found, const TableIdentity& expected,
                             const std::string& path);
 
+// Returns whether its filter is sound, which LevelDB can do without. kDataLoss when its index is
+// not.
+absl::StatusOr<bool> CheckLevelDBIndex(Disk& disk, const std::string& path);
 // Reads all of it and compares the checksums of its blocks. kDataLoss when one is wrong.
 absl::Status CheckLevelDBTable(Disk& disk, const std::string& path);
 

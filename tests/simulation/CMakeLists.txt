@@ -144,6 +144,7 @@ flotilla_library(simulation_worlds
     cluster/world/library_clients.cc
     cluster/world/liveness_faults.cc
     cluster/world/log_audit.cc
+    cluster/world/log_loss_trials.cc
     cluster/world/machine_loss.cc
     cluster/world/member_changer.cc
     cluster/world/operation_requester.cc
@@ -211,6 +212,7 @@ flotilla_library(simulation_worlds
     cluster/world/library_clients.h
     cluster/world/liveness_faults.h
     cluster/world/log_audit.h
+    cluster/world/log_loss_trials.h
     cluster/world/machine_loss.h
     cluster/world/member_changer.h
     cluster/world/operation_requester.h
@@ -271,9 +273,11 @@ flotilla_library(simulation_backup
     backup/ledger_writers.cc
     backup/live_restore_drill.cc
     backup/recovery_drill.cc
+    backup/recovery_tool.cc
     backup/served_check.cc
     backup/sim_backup_client.cc
     backup/stored_tree.cc
+    backup/table_damage.cc
     backup/tool_faults.cc
     backup/transfers.cc
     backup/write_ledger.cc
@@ -286,10 +290,12 @@ flotilla_library(simulation_backup
     backup/ledger_writers.h
     backup/live_restore_drill.h
     backup/recovery_drill.h
+    backup/recovery_tool.h
     backup/row_collector.h
     backup/served_check.h
     backup/sim_backup_client.h
     backup/stored_tree.h
+    backup/table_damage.h
     backup/tool_faults.h
     backup/transfers.h
     backup/write_ledger.h
@@ -310,9 +316,12 @@ flotilla_library(simulation_all
     worlds.cc
     cluster/healing_cluster.cc
     cluster/moving_world.cc
+    repair/disk_damage.cc
+    repair/repair_world.cc
     rollback/rollback_world.cc
     scrub/row_damage.cc
     scrub/scrub_world.cc
+    space/space_world.cc
     upgrade/newer_requests.cc
     upgrade/released_formats.cc
     upgrade/upgrade_world.cc
@@ -322,9 +331,12 @@ flotilla_library(simulation_all
     worlds.h
     cluster/healing_cluster.h
     cluster/moving_world.h
+    repair/disk_damage.h
+    repair/repair_world.h
     rollback/rollback_world.h
     scrub/row_damage.h
     scrub/scrub_world.h
+    space/space_world.h
     upgrade/newer_requests.h
     upgrade/released_formats.h
     upgrade/upgrade_world.h
@@ -334,6 +346,7 @@ flotilla_library(simulation_all
     flotilla::proto_client
     flotilla::simulation_store
   PRIVATE_DEPS
+    absl::str_format
     absl::strings
 )
 

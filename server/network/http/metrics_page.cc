@@ -122,6 +122,8 @@ void WriteNode(PrometheusWriter& writer, const StatusReport& report) {
              "Whether writes are refused because the disk is full.", status.log.disk_full ? 1 : 0);
   WriteGauge(writer, "flotilla_disk_hung", "Whether writes to the disk do not return.",
              status.disk.condition == node::DiskCondition::kHung ? 1 : 0);
+  WriteGauge(writer, "flotilla_disk_unwritable", "Whether the disk refuses all writes.",
+             status.disk.write_error.empty() ? 0 : 1);
   WriteGauge(writer, "flotilla_disk_slow", "Whether the disk is much slower than the peers' disks.",
              status.disk.condition == node::DiskCondition::kSlow ? 1 : 0);
   WriteGauge(writer, "flotilla_disk_sync_seconds", "Median time of a small write and its sync.",
@@ -140,11 +142,16 @@ void WriteNode(PrometheusWriter& writer, const StatusReport& report) {
   WriteGauge(writer, "flotilla_replicas_kept", "Replicas that are kept until an operator decides.",
              Count(status.kept.size()));
   for (const ReplicaFamily& family : kReplicaFamilies) {
-    if (status.replicas.empty()) break;
+    // Nothing else would raise an alert for this replica, because its node is ready.
+    const bool has_metadata = family.name == "flotilla_replica_failed" &&
+                              status.metadata.replica.has_value() &&
+                              status.metadata.replica->failed;
+    if (status.replicas.empty() && !has_metadata) continue;
     writer.Family(family.name, "gauge", family.help);
     for (const Replica& replica : status.replicas) {
       writer.Sample(family.name, {{"shard", ToString(replica.shard)}}, family.value(replica));
     }
+    if (has_metadata) writer.Sample(family.name, {{"shard", "0"}}, 1);
   }
 }
 

@@ -222,9 +222,33 @@ TEST_F(ClusterHealthTest, LaggingAndFailedReplicasAreNamed) {
   cluster_.nodes[0].replicas[0].members[1].snapshot_pending = true;
   cluster_.nodes[1].replicas[1].failure = "checksum mismatch";
   EXPECT_THAT(Problems(),
-              ElementsAre("shard 2: the replica on node 2 has failed: checksum mismatch",
+              ElementsAre("shard 2: the replica on node 2 has failed: checksum mismatch; check "
+                          "that node's disk; the replica is reopened or repaired automatically",
                           "shard 1: the replica on node 2 is receiving a snapshot",
                           "shard 2: 2 of 3 voters up"));
+}
+
+TEST_F(ClusterHealthTest, AReplicaThatCouldNotBeOpenedIsNamedWithItsCauseAndTheRemedy) {
+  const ReplicaStatus unopened = [] {
+    ReplicaStatus replica;
+    replica.shard_id = 2;
+    replica.failure = "000007.ldb is missing";
+    return replica;
+  }();
+  for (NodeStatus& node : cluster_.nodes) node.replicas[1] = unopened;
+  EXPECT_THAT(Problems(), testing::Contains(testing::AllOf(
+                              HasSubstr("shard 2: the replica on node 1 has failed: 000007.ldb"),
+                              HasSubstr("run flotilla debug recover, or restore a backup"))));
+  Silence(3);
+  EXPECT_THAT(Problems(), testing::Contains(HasSubstr("bring back the nodes that are down")));
+}
+
+TEST_F(ClusterHealthTest, AFailedReplicaOfTheMetadataShardIsNamedWithItsCause) {
+  cluster_.nodes[1].directory.replica->failure = "checksum mismatch";
+  const auto names_it = testing::Contains(
+      testing::AllOf(HasSubstr("the metadata shard"), HasSubstr("has failed: checksum mismatch")));
+  EXPECT_THAT(Problems(), names_it);
+  EXPECT_THAT(cluster_.problems(), names_it);
 }
 
 TEST_F(ClusterHealthTest, ALearnerIsMovingAndNotAProblem) {
@@ -279,6 +303,17 @@ TEST_F(ClusterHealthTest, FullDisksAndNodesThatAreNotReadyAreNamed) {
 TEST_F(ClusterHealthTest, AVoterOnAFullDiskCannotStandInForAnother) {
   cluster_.nodes[1].disk_full = true;
   EXPECT_THAT(Problems(), ElementsAre("the disk of node 2 is full"));
+  EXPECT_EQ(cluster_.health().failures_tolerated, 0u);
+}
+
+TEST_F(ClusterHealthTest, ALackOfInodesIsNamed) {
+  cluster_.nodes[1].disk_full = cluster_.nodes[1].disk_out_of_inodes = true;
+  EXPECT_THAT(Problems(), ElementsAre(HasSubstr("run out of inodes")));
+}
+
+TEST_F(ClusterHealthTest, ADiskThatRefusesWritesIsNamedWithItsError) {
+  cluster_.nodes[1].disk_write_error = "Read-only file system";
+  EXPECT_THAT(Problems(), ElementsAre(HasSubstr("node 2 refuses all writes (Read-only file")));
   EXPECT_EQ(cluster_.health().failures_tolerated, 0u);
 }
 
