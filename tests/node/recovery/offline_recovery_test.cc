@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <deque>
 #include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <utility>
@@ -12,6 +13,7 @@
 #include "base/status_macros.h"
 #include "kv/metadata/metadata.h"
 #include "node/recovery/log_time_bound.h"
+#include "node/recovery/offline_log.h"
 #include "tests/node/node_rig.h"
 #include "tests/support/slot_halves.h"
 #include <gtest/gtest.h>
@@ -52,6 +54,33 @@ class Tool {
   DeferredBackgroundPool pool_;
   std::deque<storage::MapEngineSource> engines_;
   absl::StatusOr<OfflineRecovery> recovery_;
+};
+
+// The log of a stopped machine.
+class StoppedMachine {
+ public:
+  StoppedMachine(NodeRig& rig, uint64_t id)
+      : machine_(rig.machine(id)),
+        random_(machine_.disk().calls()),
+        engines_({}, {.disk = machine_.disk()}, Random(id)),
+        dir_(
+            StoppedDir::Open({"/data", machine_.disk(), machine_.clock(), engines_, pool_, random_})
+                .value()) {}
+
+  StoppedDir& dir() { return *dir_; }
+  const storage::RecoveredGroup& Group(ShardId shard) const { return *dir_->Find(shard); }
+  void Append(ShardId shard, const storage::LogRecord& record) {
+    EXPECT_TRUE(AppendOffline(dir_->LogOptions(), machine_.disk(), machine_.clock(), random_,
+                              {{shard, record}})
+                    .ok());
+  }
+
+ private:
+  simulation::SimMachine& machine_;
+  Random random_;
+  DeferredBackgroundPool pool_;
+  storage::MapEngineSource engines_;
+  const std::unique_ptr<StoppedDir> dir_;
 };
 
 void Wait(NodeRig& rig, Duration time) {
@@ -374,11 +403,60 @@ TEST(OfflineRecovery, AShardThatOnlyADamagedReplicaKnewStaysGoneWhenThatIsReadab
   simulation::SimDisk& disk = rig.machine(1).disk();
   ASSERT_TRUE(disk.Rename("/data/shards", "/away").ok());
   ASSERT_TRUE(disk.CreateDir("/data/shards").ok());
+  // Otherwise the logs alone would bring back the split.
+  for (const ShardId shard : {kLostShard, kv::kMetadataShard}) {
+    StoppedMachine(rig, 1).Append(shard, storage::SuspectRecord());
+  }
   ASSERT_TRUE(Tool(rig, {1}).Apply().ok());
   ASSERT_TRUE(disk.Rename("/away/100", "/data/shards/100").ok());
   StartAndAwait(rig, {1});
   EXPECT_EQ(rig.node(1)->Status().replicas.size(), 1u);
   EXPECT_TRUE(rig.Put(1, Upper(), "new").error.ok());
+}
+
+// The logs begin at the bootstrap, so each of them can rebuild the shard.
+void LoseAllTables(NodeRig& rig) {
+  StartAndAwait(rig, {1, 2, 3});
+  ASSERT_TRUE(rig.Write(1, IncrementCommand("count", 7)).error.ok());
+  ASSERT_TRUE(rig.RunUntil([&] { return rig.Converged(); }));
+  PowerOffAll(rig);
+  for (const uint64_t id : {1, 2, 3}) {
+    ASSERT_TRUE(rig.machine(id).disk().RemoveTree("/data/shards/1").ok());
+  }
+}
+
+TEST(OfflineRecovery, DamagedReplicasLoseTheirVotesOnlyOnceTheShardIsRevived) {
+  NodeRig rig(11);
+  LoseAllTables(rig);
+  rig.machine(1).disk().SetCapacity(rig.machine(1).disk().UsedBytes() + 1'000);
+  ASSERT_FALSE(Tool(rig, {3, 2, 1}).Apply().ok());
+  rig.machine(1).disk().SetCapacity(UINT64_MAX);
+  ASSERT_TRUE(Tool(rig, {2}).Apply().ok());
+  for (const uint64_t id : {2, 3}) EXPECT_FALSE(StoppedMachine(rig, id).Group(kLostShard).suspect);
+
+  ASSERT_TRUE(Tool(rig, {3, 2, 1}).Apply().ok());
+  EXPECT_TRUE(StoppedMachine(rig, 3).Group(kLostShard).suspect);
+  StartAndAwait(rig, {1, 2, 3});
+  EXPECT_EQ(rig.Get(1, "count"), "7");
+}
+
+TEST(OfflineRecovery, ASuspectOrContradictingReplicaIsNoSource) {
+  NodeRig rig(12);
+  LoseAllTables(rig);
+  const auto count_sources = [&rig] {
+    StoppedMachine machines[] = {{rig, 1}, {rig, 2}, {rig, 3}};
+    const std::vector<StoppedDir*> dirs = {&machines[0].dir(), &machines[1].dir(),
+                                           &machines[2].dir()};
+    return CollectSources(*dirs[0], dirs, kLostShard).value().states.size();
+  };
+  EXPECT_EQ(count_sources(), 3u);
+  StoppedMachine(rig, 2).Append(kLostShard, storage::SuspectRecord());
+  EXPECT_EQ(count_sources(), 2u);
+  const raft::Entry other{.index = LastIndexOf(StoppedMachine(rig, 3).Group(kLostShard)),
+                          .term = Term(9)};
+  StoppedMachine(rig, 3).Append(
+      kLostShard, storage::AppendRecord{raft::HardState{other.term, {}, other.index}, {other}});
+  EXPECT_EQ(count_sources(), 1u);
 }
 
 TEST(OfflineRecovery, ANodeWithoutReplicasBeginsEverythingEmpty) {

@@ -56,6 +56,15 @@ class RecoveryPlanTest : public testing::Test {
     return replica;
   }
 
+  ReplicaSurvey& HoldsAssembled(uint64_t node, const Ids& voters, uint64_t last, bool has_loss) {
+    ReplicaSurvey& replica = Holds(node, voters, last);
+    replica.damage = "x";
+    replica.true_end = {replica.last_term, replica.last};
+    replica.states[0].is_assembled = true;
+    replica.states[0].has_loss = has_loss;
+    return replica;
+  }
+
   std::vector<NodeSurvey> Surveys() const {
     std::vector<NodeSurvey> surveys;
     for (const auto& [node, survey] : nodes_) surveys.push_back(survey);
@@ -133,6 +142,23 @@ TEST_F(RecoveryPlanTest, ADamagedReplicaHasNoVoteButMayHaveTheBestState) {
   Holds(1, {1, 2, 3}, 5);
   Holds(2, {1, 2, 3}, 7).damage = "suspect";
   EXPECT_EQ(Ring(), "1:0-16383 from 1@7");
+}
+
+TEST_F(RecoveryPlanTest, AnAssembledStateIsChosenUnlessItLacksRowsThatAnOlderOneHas) {
+  Holds(1, {1, 2, 3}, 7);
+  HoldsAssembled(2, {1, 2, 3}, 9, /*has_loss=*/false);
+  EXPECT_EQ(Ring(), "1:0-16383 from 1@9");
+  EXPECT_TRUE(Plan().shards[0].lacks_nothing);
+  HoldsAssembled(2, {1, 2, 3}, 9, /*has_loss=*/true);
+  EXPECT_EQ(Ring(), "1:0-16383 from 1@7");
+  EXPECT_FALSE(Plan().shards[0].lacks_nothing);
+}
+
+TEST_F(RecoveryPlanTest, SurveysOfAssembledStatesKeepTheirFormat) {
+  HoldsAssembled(1, {1, 2}, 7, /*has_loss=*/true).true_end->index = LogIndex(9);
+  const std::string golden = tests::ReadGoldenFile("recovery/surveys_v2.hex");
+  EXPECT_EQ(tests::ToHex(EncodeSurveys(Surveys())), tests::ToHex(golden));
+  EXPECT_TRUE(DecodeSurveys(golden).value() == Surveys());
 }
 
 TEST_F(RecoveryPlanTest, AMemberThatHasYetToMakeItsReplicaVotesAndARemovedOneDoesNot) {
