@@ -76,8 +76,8 @@ TEST(Node, ADamagedShardKeepsNoNodeFromBecomingReady) {
   };
   ASSERT_TRUE(rig.RunUntil(all_are_ready));
   for (const uint64_t id : {1, 2, 3}) rig.PowerOff(id);
-  // Node 1 keeps a sound replica that will never have a leader.
-  for (const uint64_t id : {2, 3})
+  // No replica is left that could repair the others.
+  for (const uint64_t id : {1, 2, 3})
     ASSERT_TRUE(rig.machine(id).disk().RemoveTree("/data/shards/2").ok());
   rig.StartAll();
   EXPECT_TRUE(rig.RunUntil(all_are_ready));

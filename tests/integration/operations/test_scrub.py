@@ -92,13 +92,13 @@ def flushed(make_cluster: Callable[..., GrpcCluster]) -> GrpcCluster:
     return cluster
 
 
-def expect_repair_of_node_2(cluster: GrpcCluster) -> None:
+def expect_repair_of_node_2(cluster: GrpcCluster, replica_id: int) -> None:
     wait_until(lambda: events(cluster, "divergence_resolved"), "the difference is resolved")
     # A pass may have lacked a node that was still starting.
     alarm = next(event for event in events(cluster, "replica_diverged") if event["majority"])
     assert (alarm["shard"], alarm["nodes"]) == (1, "2")
     assert 'key "key000"' < alarm["from"] <= f'key "key{MARKED:03}"' < alarm["to"]
-    assert replica_ids(cluster) == [1, 4, 3]
+    assert replica_ids(cluster) == [1, replica_id, 3]
     assert all(get(cluster.nodes[1], i) == value(i) for i in range(KEYS))
     assert total(cluster, "flotilla_replica_divergences_total") >= 1
     wait_until(lambda: total(cluster, "flotilla_shards_divergent") == 0, "the gauge is back at 0")
@@ -111,7 +111,7 @@ def test_a_change_that_checksums_miss_is_repaired(flushed: GrpcCluster) -> None:
     assert wrong != value(MARKED) and len(wrong) == len(value(MARKED))
     assert total(flushed, "flotilla_replica_divergences_total") == 0
     restart_damaged(flushed, {})
-    expect_repair_of_node_2(flushed)
+    expect_repair_of_node_2(flushed, replica_id=4)
     # Its checksums were sound, so it might have been the one that was right.
     assert [kept.contradicted for kept in flushed.nodes[1].status().kept_replicas] == [False]
 
@@ -129,7 +129,7 @@ def test_the_command_compares_now(
 
 def test_a_damaged_block_that_nobody_reads_is_repaired(flushed: GrpcCluster) -> None:
     restart_damaged(flushed, {2: b"\x01"})
-    expect_repair_of_node_2(flushed)
+    expect_repair_of_node_2(flushed, replica_id=2)
     assert not flushed.nodes[1].status().kept_replicas
     assert flushed.nodes[1].has_logged("scrub_read_failed")
 
@@ -145,7 +145,8 @@ def test_damage_behind_a_cached_block_is_repaired(
     assert value(MARKED) in [row.value for page in pages for row in page.rows]
     damage_marked_value(node, b"\x01")
     assert shell.run("flotilla shard scrub 1", code=3).stdout.startswith("1\tdifferent\t")
-    wait_until(lambda: replica_ids(flushed) == [1, 4, 3], "the replica is replaced")
+    wait_until(lambda: node.has_logged("replica_repaired"), "the replica is repaired")
+    assert get(node, MARKED) == value(MARKED)
 
 
 def test_without_a_majority_the_alarm_stays(

@@ -60,10 +60,10 @@ TEST_F(BackupOfDamagedLog, TheOnlyReplicaServesOnAndOffersACheckpoint) {
   EXPECT_FALSE(rig_->node(leader_)->Status().replicas.at(0).failed);
 }
 
-TEST_F(BackupOfDamagedLog, AReplicaWithPeersStops) {
+TEST_F(BackupOfDamagedLog, AReplicaWithPeersServesOnAsWell) {
   ASSERT_NO_FATAL_FAILURE(Start(3));
-  EXPECT_EQ(ReadLogAfter(LogIndex(1)).code(), absl::StatusCode::kUnavailable);
-  EXPECT_TRUE(rig_->node(leader_)->Status().replicas.at(0).failed);
+  EXPECT_EQ(ReadLogAfter(LogIndex(1)).code(), absl::StatusCode::kOutOfRange);
+  EXPECT_FALSE(rig_->node(leader_)->Status().replicas.at(0).failed);
 }
 
 }  // namespace

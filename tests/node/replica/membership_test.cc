@@ -8,6 +8,7 @@
 
 #include "kv/metadata/metadata.h"
 #include "node/node.h"
+#include "kv/cluster_version.h"
 #include "tests/node/node_rig.h"
 #include "tests/node/replica/snapshot_rig.h"
 #include "tests/support/slot_halves.h"
@@ -173,8 +174,25 @@ uint64_t DamageAFollower(NodeRig& rig) {
   return damaged;
 }
 
-TEST(Membership, AReplicaThatLostAcknowledgedRecordsIsReplacedByANewOne) {
+// A log of this version says nothing twice, so any damage makes its replicas suspect.
+void BeforeRepairInPlace(NodeOptions& options) {
+  options.supported_version = kv::kVersionWithRepairInPlace - 1;
+}
+
+TEST(Membership, AReplicaThatLostOnlyCommandsKeepsItsIdAndFetchesThem) {
   NodeRig rig(12);
+  const uint64_t damaged = DamageAFollower(rig);
+  rig.Start(damaged);
+  ASSERT_TRUE(rig.RunUntil([&] { return rig.logged().Count("log_entries_lost") > 0; }));
+  const auto replica = [&] { return rig.node(damaged)->Status().replicas.at(0); };
+  ASSERT_TRUE(rig.RunUntil([&] { return !replica().failed && rig.Converged(); }));
+  EXPECT_EQ(replica().raft.self.replica, ReplicaId(damaged));
+  EXPECT_EQ(rig.logged().Count("snapshot_installed"), 0);
+  for (int i = 0; i < 50; ++i) EXPECT_EQ(rig.Get(damaged, "k" + std::to_string(i)), "v");
+}
+
+TEST(Membership, AReplicaThatLostAcknowledgedRecordsIsReplacedByANewOne) {
+  NodeRig rig(12, 3, 3, BeforeRepairInPlace);
   const uint64_t damaged = DamageAFollower(rig);
   rig.Start(damaged);
   const auto replica = [&] {
@@ -189,7 +207,7 @@ TEST(Membership, AReplicaThatLostAcknowledgedRecordsIsReplacedByANewOne) {
   EXPECT_EQ(rig.Get(damaged, "k49"), "v");
 }
 
-TEST(Membership, ALeaderThatCannotReadItsLogBackStopsAndIsReplaced) {
+TEST(Membership, ALeaderThatCannotReadItsLogBackSendsASnapshotInstead) {
   NodeRig rig(14, 3, 3, [](NodeOptions& options) { options.raft.entry_cache_bytes = 4096; });
   rig.StartAll();
   ASSERT_TRUE(rig.AwaitLeader());
@@ -210,20 +228,15 @@ TEST(Membership, ALeaderThatCannotReadItsLogBackStopsAndIsReplaced) {
     }
   }
   rig.Start(follower);
-  const auto replica = [&] {
-    const NodeStatus status = rig.node(leader)->Status();
-    return status.replicas.empty() ? ReplicaStatus() : status.replicas[0];
-  };
-  ASSERT_TRUE(rig.RunUntil([&] { return replica().failed; }));
-  ASSERT_TRUE(rig.RunUntil([&] {
-    return replica().raft.self.replica == ReplicaId(4) &&
-           replica().raft.configuration.voters.size() == 3 && rig.Converged();
-  }));
-  EXPECT_EQ(rig.Get(leader, "k299"), std::string(50, 'x'));
+  ASSERT_TRUE(rig.RunUntil([&] { return rig.Converged(); }));
+  EXPECT_GT(rig.logged().Count("log_entries_unreadable"), 0);
+  EXPECT_GT(rig.logged().Count("snapshot_installed"), 0);
+  EXPECT_EQ(rig.logged().Count("replica_failed"), 0);
+  EXPECT_EQ(rig.Get(follower, "k299"), std::string(50, 'x'));
 }
 
 TEST(Membership, AReplacementGoesOnAfterAllNodesRestartedInTheMiddleOfIt) {
-  NodeRig rig(12);
+  NodeRig rig(12, 3, 3, BeforeRepairInPlace);
   const uint64_t damaged = DamageAFollower(rig);
   const auto configuration = [&] {
     return rig.node(rig.LeaderOf())->Status().replicas.at(0).raft.configuration;
