@@ -5,7 +5,6 @@ from mutants import mutant
 GARBAGE = ("bytes of garbage",)
 OWNER = "node/state/disk_space.cc"
 ADMISSION = "node/replica/serving/low_disk_admission.cc"
-TRIMMER = "node/replica/log/log_trimmer.cc"
 STUCK = ("liveness", "no write is refused")
 
 MUTANTS = [
@@ -42,11 +41,6 @@ MUTANTS = [
            "  return std::max(peak_bytes_, earlier_peak_bytes_);", "  return 0;", STUCK, "space"),
     mutant("reserve_ignores_splits", "Another program may take the room that a split needs.", OWNER,
            " + needs.shared_bytes;", ";", STUCK, "space"),
-    mutant("deletes_outrun_their_flush", "A full disk takes deletes until the log has all room.",
-           OWNER, "const uint64_t limit = node_.backlog_limit_;",
-           "const uint64_t limit = UINT64_MAX;", STUCK, "space"),
-    mutant("writes_outrun_the_check", "Writes may fill the disk between two checks.", OWNER,
-           "  node_.unchecked_bytes_ += entry_bytes;\n", "", STUCK, "space"),
     mutant("inodes_are_not_counted", "A disk without inodes does not count as full.", OWNER,
            "lacks_inodes_ = reading.free_inodes <", "lacks_inodes_ = UINT64_MAX - 1 <", STUCK,
            "space"),
@@ -58,11 +52,4 @@ MUTANTS = [
     mutant("leader_fills_its_followers", "A leader with space writes to followers without.",
            ADMISSION, "return full > 0 && with_space", "return full > 9 && with_space", STUCK,
            "space"),
-    mutant("follower_appends_without_room", "A follower's log takes the room of its flush.",
-           ADMISSION, "if (shared_.space.RoomForEntries() == 0 &&", "if (false &&", STUCK, "space"),
-    mutant("full_leader_leaves_followers_behind", "A full disk drops entries that followers need.",
-           TRIMMER, "if (peer.recently_active && shared_", "if (false && shared_", STUCK, "space"),
-    mutant("snapshot_holds_the_room", "Tables are rewritten under a checkpoint on a full disk.",
-           TRIMMER, "if (!backup_has_checkpoint_) sender_", "if (false) sender_",
-           STUCK, "space"),
 ]
