@@ -49,10 +49,9 @@ MUTANTS = [
         wrong="After a restart the last entry that was applied is applied once more.",
         changes=(
             Change("node/replica/start/replica_start.cc",
-                   "  start.raft.applied = state.machine->applied().index;\n",
-                   "  start.raft.applied =\n"
-                   "      std::max(group.snapshot.index, "
-                   "state.machine->applied().index.prev());\n"),
+                   "return tables.state.machine->applied().index;\n",
+                   "return std::max(group.snapshot.index, "
+                   "tables.state.machine->applied().index.prev());\n"),
             Change("kv/apply/state_machine.cc",
                    "    FLOTILLA_CHECK_EQ(entry.index, applied_.index.next());\n", ""),
             Change("tests/support/map_engine.cc",

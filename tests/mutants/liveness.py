@@ -46,8 +46,8 @@ MUTANTS = [
         wrong="All members time out after the same time, and outvote each other for ever.",
         changes=(
             Change("raft/member/member_state.cc",
-                   "return static_cast<int>(random_.Between(ticks, 2 * ticks - 1));",
-                   "return static_cast<int>(ticks);"),
+                   "return static_cast<int>(delay + random_.Between(ticks, 2 * ticks - 1));",
+                   "return static_cast<int>(delay + ticks);"),
             # That alone would do no harm: who asks for votes together does not split them.
             Change("raft/core/voting.cc",
                    "} else if (candidate->GivesWayTo(rival, request)) {",

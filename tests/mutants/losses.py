@@ -17,13 +17,12 @@ MUTANTS = [
         wrong="A change of members is completed only once every voter has heard of it.",
         changes=(
             Change("raft/roles/leader_membership.cc",
-                   "  if (configuration.IsJoint()) {\n    AppendConfiguration",
+                   "  if (has_state || !lacks_state) AppendConfiguration",
                    "  for (const Peer& peer : peers_) {\n"
-                   "    const bool knows = peer.progress.match() >= "
-                   "state_.configurations().active_index();\n"
-                   "    if (configuration.IsJoint() && !knows) return Verdict::kStays;\n"
+                   "    if (peer.progress.match() < state_.configurations().active_index()) "
+                   "return;\n"
                    "  }\n"
-                   "  if (configuration.IsJoint()) {\n    AppendConfiguration"),
+                   "  if (has_state || !lacks_state) AppendConfiguration"),
         ),
         expected=("liveness",)),
     Mutant(

@@ -80,8 +80,8 @@ MUTANTS = [
             Change("node/replica/members/repairs.cc",
                    "    return peer.member == learner && !peer.match.is_none() && "
                    "peer.recently_active &&\n"
-                   "           !peer.snapshot_pending && peer.match + kEntriesBehind >= "
-                   "leader.commit;",
+                   "           !peer.snapshot_pending && !peer.lacks_state &&\n"
+                   "           peer.match + kEntriesBehind >= leader.commit;",
                    "    return peer.match + kEntriesBehind >= LogIndex() || "
                    "peer.member == learner;"),
         ),

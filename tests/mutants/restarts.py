@@ -23,8 +23,8 @@ MUTANTS = [
         wrong="A restart after a snapshot was installed has forgotten the vote in this term.",
         changes=(
             Change("node/replica/snapshot_installer.cc",
-                   "{status.term, status.vote, std::max(status.commit, meta.index)}",
-                   "{status.term, ReplicaId(), std::max(status.commit, meta.index)}"),
+                   "{status.term, status.vote, shared_.commit_in_history}",
+                   "{status.term, ReplicaId(), shared_.commit_in_history}"),
         ),
         expected=("vote",)),
     Mutant(

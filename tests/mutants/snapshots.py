@@ -34,10 +34,10 @@ MUTANTS = [
         changes=(
             Change("node/replica/snapshot_installer.cc",
                    "  context_.log.Enqueue(\n"
-                   "      shared_.shard, std::move(record),\n"
+                   "      shared_.shard, AdoptSnapshot(),\n"
                    "      shared_.Alive([this, replaced = generation_] { "
                    "OnSnapshotDurable(replaced); }));\n",
-                   "  context_.log.Enqueue(shared_.shard, std::move(record), [] {});\n"
+                   "  context_.log.Enqueue(shared_.shard, AdoptSnapshot(), [] {});\n"
                    "  OnSnapshotDurable(generation_);\n"),
         ),
         expected=("persistence", "the replica stopped itself", "CHECK failed")),

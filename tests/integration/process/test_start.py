@@ -280,7 +280,7 @@ def test_a_read_only_folder_is_refused(program, tmp_path):
 @as_root
 def test_a_node_on_a_disk_that_is_full_from_the_start_says_so_and_waits(make_cluster, tmp_path):
     with small_disk(tmp_path / "disk", 4) as disk:
-        node = make_cluster(1, folder=disk).nodes[0]
+        node = make_cluster(1, ["--min-free-space=128MiB"], disk).nodes[0]
         node.log = tmp_path / "node.log"  # what it says is not to fall victim to the disk
         node.start()
         wait_until(lambda: node.has_logged("replica_founding_failed"), "it says why it waits")

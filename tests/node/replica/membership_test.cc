@@ -6,9 +6,9 @@
 #include <utility>
 #include <vector>
 
+#include "kv/cluster_version.h"
 #include "kv/metadata/metadata.h"
 #include "node/node.h"
-#include "kv/cluster_version.h"
 #include "tests/node/node_rig.h"
 #include "tests/node/replica/snapshot_rig.h"
 #include "tests/support/slot_halves.h"
