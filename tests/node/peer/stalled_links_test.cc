@@ -99,11 +99,16 @@ TEST_F(StalledLinksTest, IfAllLinksAreBadTheLeaderStaysAndServesReads) {
 TEST_F(StalledLinksTest, TheLeaderStaysAndServesReadsIfAnotherReplicaHasFailed) {
   Start();
   ASSERT_TRUE(rig_.Put(first_, "small", "1").error.ok());
-  // Its link stays sound, but its replica fails at the next write.
-  rig_.FailEngines(third_, absl::DataLossError("a bad block"));
-  ASSERT_TRUE(rig_.Put(first_, "other", "1").error.ok());
+  const Term term = TermAt(first_);
+  // The third node answers probes, but its replicas say nothing.
+  rig_.network().SetFilter(
+      [silent = rig_.machine(third_).node()](auto from, auto, auto channel, auto&) {
+        return from != silent || channel >= static_cast<uint8_t>(PeerChannel::kBulk);
+      });
   StallLeader();
   Run(6);
+  EXPECT_EQ(rig_.LeaderOf(), first_);
+  EXPECT_EQ(TermAt(first_), term);
   EXPECT_EQ(rig_.Get(first_, "small"), "1");
 }
 
