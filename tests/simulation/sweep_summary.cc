@@ -123,7 +123,7 @@ constexpr std::string_view kClusterMarks[] = {
     "disk.torn",
     "disk.unsynced_lost",
     "log.replica_removed",
-    "log.replica_repair_step",
+    "log.replica_repaired",
     "log.shard_split made of a draft",
     "log.shard_split made of the state",
     "log.snapshot_installed",
