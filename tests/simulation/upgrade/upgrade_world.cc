@@ -23,6 +23,7 @@ constexpr std::string_view kUpgradeMarks[] = {
     "cluster.shard_split",
     "disk.no_space",
     "log.cluster_version_not_stored",
+    "log.replica_repair_step",
     "log.scrub_finished",
     "log.snapshot_installed",
     "nemesis.clock",
