@@ -90,6 +90,18 @@ std::map<ShardId, storage::LogRecord> TombstonesFor(StoppedDir& dir, const Recov
   return tombstones;
 }
 
+// A directory may have finished this recovery before the one that needs its rows.
+void TrustMarkedReplicas(StoppedDir& dir, const std::vector<NodeSurvey>& surveys) {
+  const auto own = std::ranges::find(surveys, dir.data().identity().node, &NodeSurvey::node);
+  if (own == surveys.end()) return;
+  for (const auto& [shard, replica] : own->replicas) {
+    const storage::RecoveredGroup* const group = dir.Find(shard);
+    if (group != nullptr && group->replica == replica.replica && replica.true_end.has_value()) {
+      dir.TrustRows(shard);
+    }
+  }
+}
+
 absl::Status AppendToLog(StoppedDir& dir, const std::map<ShardId, storage::LogRecord>& records) {
   const DirPlace& place = dir.place();
   if (records.empty()) return absl::OkStatus();
@@ -182,6 +194,7 @@ absl::Status OfflineRecovery::Survey() {
     FLOTILLA_ASSIGN_OR_RETURN(plan_, PlanRecovery(surveys_));
   } else {
     for (const auto& dir : dirs_) FLOTILLA_RETURN_IF_ERROR(CheckMatchesSurvey(*dir));
+    for (StoppedDir* const dir : Sources()) TrustMarkedReplicas(*dir, surveys_);
   }
   return FindLosses(is_first_look);
 }
@@ -294,8 +307,17 @@ absl::Status OfflineRecovery::Apply() {
     FLOTILLA_RETURN_IF_ERROR(
         ReplaceFileDurably(dir->place().disk, PendingPath(*dir), EncodeSurveys(surveys_)));
   }
+  // No log changes until all states are written, because each may be made of the others' replicas.
+  std::vector<std::map<ShardId, storage::LogRecord>> batches;
   for (StoppedDir* dir : unfinished) {
-    FLOTILLA_RETURN_IF_ERROR(Annotate(Revive(*dir), dir->place().path));
+    auto records = WriteStates(*dir);
+    if (!records.ok()) return Annotate(records.status(), dir->place().path);
+    batches.push_back(*std::move(records));
+  }
+  // One batch commits all of a directory, because one shard may be made of another's former state.
+  for (size_t i = 0; i < unfinished.size(); ++i) {
+    FLOTILLA_RETURN_IF_ERROR(
+        Annotate(AppendToLog(*unfinished[i], batches[i]), unfinished[i]->place().path));
   }
   // Only now is no damaged replica needed any more.
   for (StoppedDir* dir : unfinished) {
@@ -304,7 +326,8 @@ absl::Status OfflineRecovery::Apply() {
   return absl::OkStatus();
 }
 
-absl::Status OfflineRecovery::Revive(StoppedDir& dir) {
+absl::StatusOr<std::map<ShardId, storage::LogRecord>> OfflineRecovery::WriteStates(
+    StoppedDir& dir) {
   const DirPlace& place = dir.place();
   Generation generation;
   for (const storage::RecoveredGroup& group : dir.log().groups) {
@@ -329,24 +352,20 @@ absl::Status OfflineRecovery::Revive(StoppedDir& dir) {
     records[id] = std::move(state.record);
     open_txns_.insert(open_txns_.end(), state.open_txns.begin(), state.open_txns.end());
   }
-  // One batch commits them all, because one shard may be made of another's former state.
-  return AppendToLog(dir, records);
+  return records;
 }
 
 absl::Status OfflineRecovery::Finish(StoppedDir& dir) {
   const DirPlace& place = dir.place();
   Identity identity = dir.data().identity();
-  // Replicas that become readable again must not elect a leader beside the revived one. But a
-  // recovery on another machine may yet need their rows.
+  // A replica with damaged tables still votes, so it could elect a leader beside the revived one.
   std::map<ShardId, storage::LogRecord> marks;
   const auto own = std::ranges::find(surveys_, identity.node, &NodeSurvey::node);
   for (const ShardPlan& shard : plan_.shards) {
     const ShardId id = shard.descriptor.shard;
-    const bool may_be_needed = shard.from.is_assembled && DirOf(shard.node) == nullptr;
-    if (shard.fate == ShardPlan::Fate::kKept || shard.node == identity.node || may_be_needed)
-      continue;
+    if (shard.fate == ShardPlan::Fate::kKept || shard.node == identity.node) continue;
     const storage::RecoveredGroup* const group = dir.Find(id);
-    if (group != nullptr && !group->suspect && own->replicas.at(id).true_end.has_value()) {
+    if (group != nullptr && !group->suspect && !own->replicas.at(id).damage.empty()) {
       marks[id] = storage::SuspectRecord();
     }
   }

@@ -66,7 +66,8 @@ class OfflineRecovery {
   absl::Status SurveyAssemblies();
   absl::StatusOr<std::pair<std::unique_ptr<Assembly>, ShardLoss>> Assemble(const ShardPlan& shard);
   absl::Status FindLosses(bool is_surveyed);
-  absl::Status Revive(StoppedDir& dir);
+  // Returns the records that would make the new states live.
+  absl::StatusOr<std::map<ShardId, storage::LogRecord>> WriteStates(StoppedDir& dir);
   absl::Status Finish(StoppedDir& dir);
 
   OnProgress on_progress_;

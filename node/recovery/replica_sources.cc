@@ -97,7 +97,7 @@ absl::StatusOr<ReplicaSources> CollectSources(StoppedDir& home, std::span<Stoppe
   ReplicaSources sources{JoinedLog(shard)};
   for (StoppedDir* const dir : dirs) {
     const RecoveredGroup* const group = dir->Find(shard);
-    if (group == nullptr || group->suspect) continue;
+    if (group == nullptr || dir->MayHaveWrongRows(shard)) continue;
     FLOTILLA_ASSIGN_OR_RETURN(std::vector<SourceState> states, SalvageStates(*dir, *group));
     if (auto first = BootstrapStateOf(*dir, *group)) states.push_back(*std::move(first));
     LogIndex commit = std::max(group->hard_state.commit, group->snapshot.index);
@@ -107,7 +107,7 @@ absl::StatusOr<ReplicaSources> CollectSources(StoppedDir& home, std::span<Stoppe
     for (SourceState& state : states) {
       if (state.latest.is_none()) {
         // It has applied only committed entries, which a more advanced log has too.
-        if (LastEntryOf(*group) > LastEntryOf(own)) continue;
+        if (group->suspect || LastEntryOf(*group) > LastEntryOf(own)) continue;
         state.latest = std::min(LastIndexOf(*group), LastIndexOf(own));
       }
       sources.states.push_back(std::move(state));

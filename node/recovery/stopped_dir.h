@@ -3,6 +3,7 @@
 #define FLOTILLA_NODE_RECOVERY_STOPPED_DIR_H_
 
 #include <memory>
+#include <set>
 #include <span>
 #include <string>
 
@@ -43,12 +44,19 @@ class StoppedDir {
   absl::Status ReadEntries(ShardId shard, LogIndex first, LogIndex last,
                            absl::FunctionRef<absl::Status(std::span<const raft::Entry>)> take);
 
+  // A suspect replica may have been outvoted, unless a recovery has made it suspect.
+  void TrustRows(ShardId shard) { trusted_.insert(shard); }
+  bool MayHaveWrongRows(ShardId shard) const {
+    return Find(shard)->suspect && !trusted_.contains(shard);
+  }
+
  private:
   StoppedDir(DirPlace place, std::unique_ptr<DataDir> data);
 
   const DirPlace place_;
   const std::unique_ptr<DataDir> data_;
   storage::RecoveredLog log_;
+  std::set<ShardId> trusted_;
 };
 
 }  // namespace flotilla::node

@@ -172,7 +172,7 @@ MUTANTS = [
            ASSEMBLY, "  usable.Remove(changes.rows);\n  // Nothing", "  // Nothing", WRONG_ROWS),
     mutant("assembly_replays_no_older_flush", "What the log has changed counts as lost.",
            ASSEMBLY, "rows->unknown().empty() || flushes.size() == 1", "!flushes.empty()",
-           NEEDLESS),
+           (*NEEDLESS, "recovery fails")),
     mutant("replay_takes_unknown_row_for_absent", "A counter begins anew, and nobody is told.",
            ASSEMBLED, "if (!row.has_value() && rows_.unknown().Contains(key)) return UnknownRow();",
            "", WRONG_ROWS),

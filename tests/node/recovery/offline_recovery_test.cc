@@ -425,17 +425,17 @@ void LoseAllTables(NodeRig& rig) {
   }
 }
 
-TEST(OfflineRecovery, DamagedReplicasLoseTheirVotesOnlyOnceTheShardIsRevived) {
+TEST(OfflineRecovery, DamagedReplicasLoseTheirVotesButNotInAFailedRun) {
   NodeRig rig(11);
   LoseAllTables(rig);
   rig.machine(1).disk().SetCapacity(rig.machine(1).disk().UsedBytes() + 1'000);
   ASSERT_FALSE(Tool(rig, {3, 2, 1}).Apply().ok());
   rig.machine(1).disk().SetCapacity(UINT64_MAX);
-  ASSERT_TRUE(Tool(rig, {2}).Apply().ok());
   for (const uint64_t id : {2, 3}) EXPECT_FALSE(StoppedMachine(rig, id).Group(kLostShard).suspect);
 
+  ASSERT_TRUE(Tool(rig, {2}).Apply().ok());
   ASSERT_TRUE(Tool(rig, {3, 2, 1}).Apply().ok());
-  EXPECT_TRUE(StoppedMachine(rig, 3).Group(kLostShard).suspect);
+  for (const uint64_t id : {2, 3}) EXPECT_TRUE(StoppedMachine(rig, id).Group(kLostShard).suspect);
   StartAndAwait(rig, {1, 2, 3});
   EXPECT_EQ(rig.Get(1, "count"), "7");
 }

@@ -74,6 +74,11 @@ class BackupWorld {
     options.world.real_leveldb = true;
     // A sector of its MANIFEST must keep its old or its new contents (docs/formats.md).
     options.world.nemesis.crash.zero = options.world.nemesis.crash.garbage = 0;
+    // A log that reaches back to the bootstrap makes up for any damage.
+    if (random_.Chance(2, 3)) {
+      options.world.node.flush_log_entries = random_.Between(5, 20);
+      options.world.node.compact_log_entries = random_.Between(1, 10);
+    }
     ledger_.AddColdKeys(30);
     FaultyCluster cluster(
         request_.seed, options, request_.trace,
