@@ -233,6 +233,10 @@ def fill_tables(cluster: GrpcCluster) -> dict[str, str]:
             key = f"k{number:02}"
             rows[key] = f"<{turn} {key}>{os.urandom(25_000).hex()}"
             client.put(key, rows[key])
+        # Three times the log's budget, or its entries might make up for the damage.
+        for _ in range(24):
+            rows["padding"] = os.urandom(250_000).hex()
+            client.put("padding", rows["padding"])
     for node in cluster.nodes:
         wait_until(functools.partial(tables_with, node, "<new k30>"), "the rows are flushed")
         await_catching_up(node, cluster.leader())
