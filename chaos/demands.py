@@ -70,5 +70,12 @@ def leftovers(left: Mapping[str, int], end: int) -> Iterator[Finding]:
                      end)
 
 
+def equal_replicas(replicas: str, end: int) -> Iterator[Finding]:
+    """`replicas` is the result of the scrub that ends the run."""
+    if replicas != "equal":
+        yield _found("replicas", "invalid", f"the last scrub of all shards says: {replicas}", end,
+                     end)
+
+
 def _found(checker: str, verdict: Verdict, reason: str, begin: int, end: int) -> Finding:
     return Finding(STEADY, checker, verdict, None, reason, (), begin, end)

@@ -96,14 +96,15 @@ def search_the_rest(path: pathlib.Path) -> dict[str, Any]:
 
 
 def run_summary(folder: pathlib.Path, options: Options, schedule: Schedule, service: Service,
-                steady: dict[str, Any], end: int, unanswered: int, left: Mapping[str, int]
-                ) -> dict[str, Any]:
+                steady: dict[str, Any], end: int, unanswered: int, left: Mapping[str, int],
+                replicas: str) -> dict[str, Any]:
     """What run.json says. The run took from 0 to `end`."""
     path = folder / "history.jsonl"
     during_faults = demands.progress_periods(schedule.episodes)
     judged = judge_file(path, demands.periods(schedule.episodes, end), during_faults)
     found = list(demands.findings(schedule.episodes, steady, end, unanswered))
     found += demands.leftovers(left, end)
+    found += demands.equal_replicas(replicas, end)
     found += demands.steady_progress(during_faults, service.wait_ms)
     judged["findings"] += map(dataclasses.asdict, found)
     judged["workloads"][demands.STEADY] = worst(["valid", *(each.verdict for each in found)])
@@ -115,6 +116,7 @@ def run_summary(folder: pathlib.Path, options: Options, schedule: Schedule, serv
         "faults": schedule.counts(), "steady": steady, "steady_writes": steady["acked"],
         "skipped": [f"{kind}: {why}" for kind, why in schedule.skipped.items()],
         "recovery_ms": {name: percentiles(each) for name, each in gaps.items()},
+        "replicas": replicas,
         "availability": service.availability(schedule.episodes),
         "episodes": [{"kind": " + ".join(episode.kinds), "begin": episode.begin,
                       "end": episode.end, "alone": episode.alone,

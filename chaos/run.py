@@ -110,9 +110,10 @@ class Run:
             say("all is mended; everything is read once more")
             callers.ask_last()
             steady = service.finish()
+            replicas = scene.compare_replicas()
         recorder.close()
         return judge.run_summary(self.folder, options, schedule, service, steady, end, unanswered,
-                                 left)
+                                 left, replicas)
 
     def _callers(self, cluster: Cluster, stack: contextlib.ExitStack) -> list[Caller]:
         """For each workload one that stays with a node, one that roams, and one of our library."""

@@ -43,12 +43,12 @@ def _batches(segment: pathlib.Path) -> Iterator[_Batch]:
             offset += -(-(_BATCH_HEADER_BYTES + item_bytes) // _BLOCK) * _BLOCK
 
 
-def _flip(path: pathlib.Path, offset: int) -> str:
+def _flip(path: pathlib.Path, offset: int, bits: int = _BITS) -> str:
     with path.open("r+b") as file:
         file.seek(offset)
         byte, = file.read(1)
         file.seek(offset)
-        file.write(bytes([byte ^ _BITS]))
+        file.write(bytes([byte ^ bits]))
     return f"byte {offset} of {path.name} is another one"
 
 
@@ -99,6 +99,15 @@ def _cut_table(data: pathlib.Path, chance: random.Random) -> str | None:
 def _flip_manifest(data: pathlib.Path, chance: random.Random) -> str | None:
     manifest = _any_of(data, "MANIFEST-*", chance)
     return _flip(manifest, chance.randrange(manifest.stat().st_size)) if manifest else None
+
+
+def flip_in_tables(data: pathlib.Path, shard: int, chance: random.Random) -> list[str]:
+    """Flips a bit in each table of one replica, because some may no longer be in use. The rows are
+    at the start of a table, and a damaged filter would go unnoticed."""
+    tables = [path for path in sorted((data / "shards" / str(shard)).glob("*/*.ldb"))
+              if path.stat().st_size]
+    return [_flip(table, chance.randrange(table.stat().st_size // 4 + 1), 1 << chance.randrange(8))
+            for table in tables]
 
 
 def damage(data: pathlib.Path, chance: random.Random) -> str | None:

@@ -1,4 +1,4 @@
-"""Disks that lose, or change, what was synced to them. Never two of them at once."""
+"""Disks that lose, or change, what was synced to them. Some node always keeps a sound copy."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ import shutil
 from typing import Any
 
 from chaos.clusters.hardware import FAILS_READ
-from chaos.faults.damage import damage
+from chaos.faults.damage import damage, flip_in_tables
 from chaos.faults.fault import Fault
 from chaos.faults.placement import Order
 
@@ -101,4 +101,43 @@ class Lost(_Loss):
         return True
 
 
-LOSSES: tuple[type[Fault], ...] = (Damaged, Unreadable, Lost)
+class TwoDamaged(Fault):
+    """The tables of two replicas of one shard change at once. The cluster must repair both."""
+
+    kind = "disk: two replicas damaged"
+    needs = "disks of its own"
+    loses_data = True
+
+    def begin(self) -> Any:
+        self._flips: dict[str, list[str]] = {}
+        nodes = self.scene.take(len(self.scene.numbers))
+        choices = []
+        for shard in self.scene.shards():
+            voters = [replica["node_id"] for replica in shard["replicas"]
+                      if replica["state"] == "ok" and replica["role"] != "learner"]
+            pair = [node for node in nodes if node in voters][:2]
+            if len(voters) > 2 and len(pair) == 2:
+                choices.append((shard["shard_id"], pair))
+        shard_id, pair = self.scene.random.choice(choices or [(0, [])])
+        # A running node would go on reading the blocks from its cache.
+        for node in pair:
+            self.cluster.kill(node)
+        for node in pair:
+            self._flips[self.cluster.machines[node].name] = flip_in_tables(
+                self.cluster.data(node), shard_id, self.scene.random)
+            self.cluster.start(node)
+        self.scene.give_back(nodes)
+        return {"shard": shard_id, "done": self._flips}
+
+    def holds(self) -> bool:
+        return len(self._flips) == 2 and all(self._flips.values())
+
+    def end(self) -> None:
+        """The damage stays until the cluster has repaired it."""
+
+    def is_mended(self) -> bool:
+        """A scrub finds what no client has read, also in shards that share the tables."""
+        return not self._flips or self.scene.wait(lambda: self.scene.scrub() == "equal")
+
+
+LOSSES: tuple[type[Fault], ...] = (Damaged, TwoDamaged, Unreadable, Lost)

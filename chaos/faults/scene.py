@@ -18,6 +18,7 @@ from chaos.connectivity import all_have_majorities
 HEAL_SECONDS_MAX = 120.0
 _LOOK_SECONDS = 0.1
 _FELT_SECONDS = 5.0
+_REPLICAS_DIFFER = 3
 _FAILED_REPLICA = re.compile(r"^flotilla_replica_failed\{.*\} 1$", re.MULTILINE)
 
 
@@ -74,6 +75,21 @@ class Scene:
     def shards(self) -> list[dict[str, Any]]:
         found = self.ask("shard", "list")
         return list(found["shards"]) if found else []
+
+    def scrub(self) -> str:
+        """Compares the replicas of all shards: "equal", "different" or "incomplete"."""
+        try:
+            self.cluster.client.run("shard", "scrub", timeout=HEAL_SECONDS_MAX)
+        except subprocess.CalledProcessError as error:
+            return "different" if error.returncode == _REPLICAS_DIFFER else "incomplete"
+        except subprocess.TimeoutExpired:
+            return "incomplete"
+        return "equal"
+
+    def compare_replicas(self) -> str:
+        """The first complete scrub counts, because it also repairs what it finds."""
+        results = (self.scrub() for _ in _looks(HEAL_SECONDS_MAX))
+        return next((result for result in results if result != "incomplete"), "incomplete")
 
     def leader(self) -> int | None:
         """The node that leads most shards."""
