@@ -1,5 +1,5 @@
 // Assembles the state of a replica whose tables are damaged, from the rows that it and the shard's
-// other replicas can still read (decision 59). It changes no directory. Everything blocks.
+// other replicas can still read (decision 58). It changes no directory. Everything blocks.
 #ifndef FLOTILLA_NODE_RECOVERY_ASSEMBLY_H_
 #define FLOTILLA_NODE_RECOVERY_ASSEMBLY_H_
 
