@@ -99,8 +99,9 @@ function(flotilla_compile_as_test target)
   find_program(FLOTILLA_TEST_COMPILER clang++-16)
   if(FLOTILLA_TEST_COMPILER AND FLOTILLA_CCACHE AND CMAKE_CXX_COMPILER_ID STREQUAL GNU
      AND NOT FLOTILLA_SANITIZE)
-    set_property(TARGET ${target} APPEND PROPERTY
-      CXX_COMPILER_LAUNCHER --clang=${FLOTILLA_TEST_COMPILER})
+    # GCC has sized deallocation by default, and the layout of a type in Abseil depends on it.
+    set_property(TARGET ${target} APPEND PROPERTY CXX_COMPILER_LAUNCHER
+      "--clang=${FLOTILLA_TEST_COMPILER} -fpch-instantiate-templates -fsized-deallocation")
   endif()
   if(target STREQUAL "support_test")
     _flotilla_precompile(${target} <gmock/gmock.h> <absl/container/flat_hash_map.h>
