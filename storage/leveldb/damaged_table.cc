@@ -210,7 +210,7 @@ KeyRanges KeysBetween(const OpenedTable& table, const ManifestTable& listed,
 absl::Status FindSoundRows(Disk& disk, const ManifestTable& listed, DamagedTable& table) {
   OpenedTable opened(table);
   FLOTILLA_RETURN_IF_ERROR(opened.Open(disk));
-  const absl::Status foreign = absl::DataLossError("it is another table");
+  absl::Status foreign = absl::DataLossError("it is another table");
   std::unique_ptr<leveldb::Iterator> rows = opened.NewIterator();
   std::string previous;
   bool follows_damage = false;

@@ -60,7 +60,7 @@ TEST_F(StalledLinksTest, ALeaderWhoseAppendsDoNotArriveIsReplacedUntilTheLinksWo
   const Term term = TermAt(second_);
   absl::Status transfer;
   rig_.node(rig_.LeaderOf())->TransferLeadership(ShardId(1), NodeId(first_), [&](auto status) {
-    transfer = status;
+    transfer = std::move(status);
   });
   EXPECT_THAT(transfer.ToString(), ::testing::HasSubstr("drops large messages"));
   Run(60);

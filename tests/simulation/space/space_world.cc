@@ -208,7 +208,7 @@ void SpaceWorld::Reshard() {
   const auto begin = [this](const sharding::Step& step) {
     if (const std::optional<NodeIndex> leader = host_.LeaderOf(kv::kMetadataShard)) {
       host_.machine(*leader).executor().Post(
-          [node = host_.node(*leader), step] { node->BeginOperation(step, [](auto) {}); });
+          [node = host_.node(*leader), step] { node->BeginOperation(step, [](const auto&) {}); });
     }
   };
   if (plan_.moves) {
