@@ -56,7 +56,10 @@ SpaceNeeds DiskMonitor::Needs() const {
 void DiskMonitor::CheckSpaceWhenDue() {
   FLOTILLA_LIMIT(uint64_t, kTicksBetweenDiskChecks, 10, 1);
   if (state_.ticks % kTicksBetweenDiskChecks == 0) is_renewal_due_ = true;
-  if (!is_renewal_due_ && !context_.space.WantsEarlyCheck()) return;
+  if (is_renewal_due_ || context_.space.WantsEarlyCheck()) CheckSpace();
+}
+
+void DiskMonitor::CheckSpace() {
   if (std::exchange(is_checking_space_, true)) return;
   const SpaceNeeds needs = Needs();
   auto reading = std::make_shared<absl::StatusOr<SpaceReading>>();
@@ -76,8 +79,12 @@ void DiskMonitor::OnSpaceChecked(const absl::StatusOr<SpaceReading>& reading) {
   if (!reading.ok()) return;
   DiskSpace& space = context_.space;
   const bool was_low = space.is_low();
+  const bool held_writes_back = space.HoldsWritesBack();
   space.OnChecked(*reading, Needs());
   if (renews || !was_low) space.RenewRoomToRewrite();
+  if (held_writes_back || space.is_low() != was_low) {
+    for (const auto& [shard, replica] : replicas_.running()) context_.host.RequestTurn(shard);
+  }
   if (space.is_low() == was_low) return;
   if (space.lacks_inodes()) {
     env_.logger.Error("disk_out_of_inodes", {{"free_inodes", reading->free_inodes}});
@@ -88,7 +95,6 @@ void DiskMonitor::OnSpaceChecked(const absl::StatusOr<SpaceReading>& reading) {
   } else {
     env_.logger.Info("disk_recovered", {{"free_bytes", reading->free_bytes}});
   }
-  for (const auto& [shard, replica] : replicas_.running()) context_.host.RequestTurn(shard);
 }
 
 void DiskMonitor::CheckHealth(const std::vector<std::shared_ptr<Replica>>& replicas) {

@@ -25,6 +25,8 @@ class DiskMonitor {
   // Call these two on every tick, the second with the running replicas.
   void CheckSpaceWhenDue();
   void CheckHealth(const std::vector<std::shared_ptr<Replica>>& replicas);
+  // Begins a check of the free space, unless one is under way.
+  void CheckSpace();
 
  private:
   SpaceNeeds Needs() const;

@@ -222,6 +222,7 @@ void NodeImpl::Turn() {
   log_->Submit();
   outbox_.Flush();
   forwarder_.OnUnsent(outbox_.TakeUnsent());
+  if (space_.WantsCheckNow()) disk_->CheckSpace();
   // The disk and the peers are at work meanwhile.
   pacing_.in_place_bytes = options_.in_place_bytes;
   for (const ShardId shard : shards) {

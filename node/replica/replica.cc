@@ -9,7 +9,6 @@
 #include "base/status_macros.h"
 #include "kv/cluster_version.h"
 #include "node/api/errors.h"
-#include "raft/quorum.h"
 
 namespace flotilla::node {
 
@@ -92,7 +91,7 @@ Replica::Replica(ReplicaStart start, ReplicaContext& context)
           [this](const absl::Status& why) {
             OnEngineFailed(Annotate(why, "cannot read the state for a snapshot"));
           },
-          std::bind_front(&Replica::CanSpare, this)),
+          std::bind_front(&ReplicaMembership::CanSpare, &membership_)),
       trimmer_(shared_, sender_, start.raft.snapshot.index),
       splitter_(shared_, requests_.writes(), membership_, trimmer_),
       scrubber_(
@@ -355,18 +354,6 @@ void Replica::CarryOut(raft::Outputs outputs) {
   for (const raft::FetchRequest& fetch : outputs.fetches) Fetch(fetch);
   if (shared_.IsDamaged()) return;
   for (const raft::SnapshotRequest& request : outputs.snapshots) sender_.Start(request);
-}
-
-bool Replica::CanSpare(const raft::Member& member, LogIndex index) const {
-  if (!IsLeader() || !context_.RepairsInPlace()) return false;
-  const raft::RaftStatus status = shared_.core.Status();
-  return raft::IsQuorum(status.configuration, [&](ReplicaId voter) {
-    const auto has_applied = [&](const raft::PeerProgress& peer) {
-      return peer.member.replica == voter && peer.recently_active && peer.applied >= index;
-    };
-    return voter != member.replica &&
-           (voter == shared_.self.replica || std::ranges::any_of(status.peers, has_applied));
-  });
 }
 
 void Replica::Persist(raft::PersistRequest request) {

@@ -146,7 +146,6 @@ class Replica {
   void OnDurable(storage::DurablePoint point);
   void OnFetched(const raft::FetchRequest& request, int attempt,
                  absl::StatusOr<std::vector<raft::Entry>> entries);
-  bool CanSpare(const raft::Member& member, LogIndex index) const;
   void OnEngineFailed(const absl::Status& why);
   void Restart(const absl::Status& table_damage);
   void Fail(const absl::Status& why);

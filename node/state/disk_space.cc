@@ -65,9 +65,10 @@ void DiskSpace::OnChecked(const SpaceReading& reading, const SpaceNeeds& needs) 
   const uint64_t for_log = 2 * std::min(options_.log.segment_bytes, free_bytes_ / 8);
   room_for_balancer_ = Beyond(free_bytes_, needed_to_resume + for_log);
   unchecked_bytes_ = 0;
-  const uint64_t until_next_check =
-      std::max(Beyond(free_bytes_, needed) / 2, limits().ResumeMargin());
-  unchecked_limit_ = std::max(Beyond(until_next_check, needs.queued_bytes), kLeastBacklogBytes);
+  const uint64_t spare = std::max(Beyond(free_bytes_, needed) / 2, limits().ResumeMargin());
+  // Another program may take all free space at any moment, and the reserve must absorb the rest.
+  unchecked_limit_ = std::max(
+      std::min(Beyond(spare, needs.queued_bytes), 2 * limits().ResumeMargin()), kLeastBacklogBytes);
   // Most of what the flushes leave stays free for compactions. If they leave nothing, a few deletes
   // still pass, because the flush leaves out the rows that they delete.
   const uint64_t room = Beyond(free_bytes_, limits().tables);
@@ -77,11 +78,8 @@ void DiskSpace::OnChecked(const SpaceReading& reading, const SpaceNeeds& needs) 
 
 // In the usual interval, fast writers could use up the whole reserve.
 bool DiskSpace::WantsEarlyCheck() const {
-  if (is_check_requested_) return true;
-  if (is_low_) return backlog_bytes_ > 0;
-  // Another program may have taken all free space since the last check.
-  return TightRoom().has_value() ||
-         unchecked_bytes_ > std::min(unchecked_limit_ / 2, limits().ResumeMargin());
+  if (is_check_requested_ || WantsCheckNow()) return true;
+  return is_low_ ? backlog_bytes_ > 0 : TightRoom().has_value();
 }
 
 std::optional<uint64_t> DiskSpace::TightRoom() const {

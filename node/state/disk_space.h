@@ -43,6 +43,9 @@ class DiskSpace {
   void RequestCheck() { is_check_requested_ = true; }
   // Whether the next check cannot wait for the usual interval.
   bool WantsEarlyCheck() const;
+  // Whether it cannot even wait for the next tick, because writes would then wait for it.
+  bool WantsCheckNow() const { return !is_low_ && unchecked_bytes_ > unchecked_limit_ / 4; }
+  bool HoldsWritesBack() const { return !is_low_ && unchecked_bytes_ >= unchecked_limit_; }
 
   // Whether writes that need space are refused.
   bool is_low() const { return is_low_; }

@@ -6,6 +6,7 @@
 
 #include "base/status_macros.h"
 #include "node/api/errors.h"
+#include "raft/quorum.h"
 
 namespace flotilla::node {
 
@@ -231,6 +232,19 @@ std::optional<MembershipAnswer> ReplicaMembership::Of(const raft::Member& member
 
 // A snapshot may be older than the change that added this replica. Its configuration lacks the id
 // as well, and next_replica_id tells the two cases apart.
+bool ReplicaMembership::CanSpare(const raft::Member& member, LogIndex index) const {
+  if (!shared_.IsLeader() || !context_.RepairsInPlace()) return false;
+  const raft::RaftStatus status = shared_.core.Status();
+  return raft::IsQuorum(status.configuration, [&](ReplicaId voter) {
+    const auto has_applied = [&](const raft::PeerProgress& peer) {
+      return peer.member.replica == voter && peer.recently_active && !peer.lacks_state &&
+             peer.applied >= index;
+    };
+    return voter != member.replica &&
+           (voter == shared_.self.replica || std::ranges::any_of(status.peers, has_applied));
+  });
+}
+
 bool ReplicaMembership::IsRemoved() const {
   const raft::Configuration& active = shared_.core.configuration();
   return active == shared_.applied.configuration && !active.IsMember(shared_.self.replica) &&

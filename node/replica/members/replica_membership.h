@@ -42,6 +42,9 @@ class ReplicaMembership {
     return HasCaughtUp(status, member) && !context_.node.disk_health.IsStalledOn(member.node) &&
            !context_.node.avoided_peers.contains(member.node);
   }
+  // Whether this replica leads, and a majority of the voters without `member` has a state that
+  // contains the entry.
+  bool CanSpare(const raft::Member& member, LogIndex index) const;
   // Whether the group has removed this replica for good.
   bool IsRemoved() const;
   // Whether this replica leads and waits for another member to take over.

@@ -443,6 +443,7 @@ absl::Status SimDisk::Begin(DiskCall call, std::string_view path) {
   if (omen_.left > 0 && call == omen_.kind && --omen_.left == 0) {
     die_at_call_ = calls_ + 1 + omen_.more;
   }
+  if (hangs_) latency_ += std::chrono::hours(1);
   // Hundreds of tiny tables stand for a few real ones.
   if (path.ends_with(".ldb")) return absl::OkStatus();
   const Duration mean = LatencyOf(call);
@@ -454,6 +455,7 @@ absl::Status SimDisk::Begin(DiskCall call, std::string_view path) {
 }
 
 void SimDisk::Forget() {
+  hangs_ = false;
   ++epoch_;
   locks_.clear();
   dead_ = false;

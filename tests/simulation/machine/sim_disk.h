@@ -114,6 +114,8 @@ class SimDisk : public Disk {
   void FailNextRead() { fail_next_read_ = true; }
   void FailNextWrite() { fail_next_write_ = true; }
   void FailNextSync() { fail_next_sync_ = true; }
+  // Every call takes an hour, until the process ends.
+  void Hang() { hangs_ = true; }
 
   // Damage that the device does not report. Offsets beyond the end do nothing.
   absl::Status FlipBit(const std::string& path, uint64_t byte_offset, uint32_t bit);
@@ -224,6 +226,7 @@ class SimDisk : public Disk {
   bool fail_next_read_ = false;
   bool fail_next_write_ = false;
   bool fail_next_sync_ = false;
+  bool hangs_ = false;
   std::optional<Misdirection> misdirection_;
   std::optional<Stray> stray_;
   Duration latency_{};

@@ -27,7 +27,7 @@ constexpr uint64_t kScaledMiB = (1 << 20) / kSpaceScale;
 constexpr NodeIndex kFilledNodes = 3;
 
 struct SpacePlan {
-  enum class Fault { kClientsFill, kProgramFills, kProgramTakesInodes, kReadOnly };
+  enum class Fault { kClientsFill, kProgramFills, kProgramTakesInodes, kReadOnly, kNodeReturns };
 
   explicit SpacePlan(Random& random);
   std::string ToString() const;
@@ -51,7 +51,8 @@ SpacePlan::SpacePlan(Random& random)
     : fault(random.Pick<Fault>({Fault::kClientsFill, Fault::kClientsFill, Fault::kProgramFills,
                                 Fault::kProgramFills, Fault::kProgramFills, Fault::kProgramFills,
                                 Fault::kProgramFills, Fault::kProgramFills,
-                                Fault::kProgramTakesInodes, Fault::kReadOnly})),
+                                Fault::kProgramTakesInodes, Fault::kReadOnly, Fault::kNodeReturns,
+                                Fault::kNodeReturns})),
       min_free_bytes(random.Pick<uint64_t>({32, 32, 48}) * kScaledMiB),
       data_bytes(min_free_bytes * random.Between(3, 4)),
       row_bytes(random.Between(800, 1'600)),
@@ -82,6 +83,7 @@ node::NodeOptions DrawScaledNode(const SpacePlan& plan, Random& random) {
   node.log.budget_bytes = random.Pick<uint64_t>({16, 1024}) * kScaledMiB;
   node.LimitSpace(node::SpaceLimits(plan.min_free_bytes, node.log.segment_bytes));
   node.memtable_budget_bytes = random.Pick<uint64_t>({24, 384}) * kScaledMiB;
+  if (plan.fault == SpacePlan::Fault::kNodeReturns) node.compact_log_entries = 1;
   node.snapshot_bytes_per_second = random.Pick<uint64_t>({8, 128}) * kScaledMiB;
   for (auto* const bytes :
        {&node.flush_log_bytes, &node.rest_flush_bytes, &node.reclaim_slack_bytes,
@@ -119,8 +121,10 @@ class SpaceWorld {
   void Reshard();
   void FillDisks();
   void RefuseWritesOnOneDisk();
+  void ReturnWithLittleRoom();
   void DeleteHalf();
   void CheckRecovery();
+  void AwaitWell();
 
   // The other program takes what is free now.
   void TakeFreeSpace();
@@ -182,6 +186,8 @@ RunResult SpaceWorld::Run() {
   Load();
   if (plan_.fault == Fault::kReadOnly) {
     RefuseWritesOnOneDisk();
+  } else if (plan_.fault == Fault::kNodeReturns) {
+    ReturnWithLittleRoom();
   } else {
     Reshard();
     FillDisks();
@@ -259,12 +265,10 @@ void SpaceWorld::FillDisks() {
       SimDisk& disk = host_.machine(node).disk();
       disk.SetCapacity(disk.UsedBytes() + plan_.min_free_bytes);
     }
-    // Simulated clients are fast enough to fill that within one tick.
-    world_.RunFor(std::chrono::seconds(1));
   } else {
     is_filling_ = true;
     KeepTakingFreeSpace();
-    world_.RunFor(std::chrono::milliseconds(random_.Between(1'200, 4'000)));
+    if (random_.Chance(1, 2)) world_.RunFor(std::chrono::milliseconds(random_.Below(4'000)));
   }
   for (bool is_accepted = true; is_accepted && !record_.failed();) {
     if (keys_ * plan_.row_bytes > 4 * plan_.data_bytes) return record_.Fail("no write is refused");
@@ -295,6 +299,25 @@ void SpaceWorld::RefuseWritesOnOneDisk() {
   });
 }
 
+// Node 0 needs copies, and in a cluster of few shards has no room for them beside its old tables.
+void SpaceWorld::ReturnWithLittleRoom() {
+  host_.machine(0).Kill();
+  std::vector<kv::Operation> puts;
+  for (size_t key = 0; key < keys_ / 4; ++key) puts.emplace_back(PutOf(key));
+  Perform("writes while a node is away", std::move(puts));
+  world_.RunFor(std::chrono::seconds(25));
+  SimDisk& disk = host_.machine(0).disk();
+  disk.SetCapacity(disk.UsedBytes() + plan_.min_free_bytes * 5 / 4);
+  host_.machine(1).Kill();
+  world_.RunFor(std::chrono::seconds(2));
+  host_.Start(0);
+  world_.RunFor(std::chrono::seconds(10));
+  if (record_.marks().contains("log.replica_tables_dropped"))
+    record_.Fail("a replica has dropped its tables, although only one other has a state");
+  host_.Start(1);
+  AwaitWell();
+}
+
 void SpaceWorld::DeleteHalf() {
   std::vector<kv::Operation> deletes;
   for (size_t key = 0; key < keys_; key += 2) deletes.emplace_back(kv::Delete{KeyOf(key)});
@@ -319,6 +342,12 @@ void SpaceWorld::CheckRecovery() {
   std::vector<kv::Operation> puts;
   for (int key = 0; key < 64; ++key) puts.emplace_back(kv::Put{absl::StrCat("probe/", key), "x"});
   Perform("writes after the deletes", std::move(puts));
+  AwaitWell();
+  CheckKey(0, /*exists=*/false);
+  CheckKey(1, /*exists=*/true);
+}
+
+void SpaceWorld::AwaitWell() {
   const auto is_well = [](const node::NodeStatus& node) {
     return !node.log.disk_full && node.disk.write_error.empty() &&
            std::ranges::none_of(node.replicas, [](const node::ReplicaStatus& replica) {
@@ -326,8 +355,6 @@ void SpaceWorld::CheckRecovery() {
            });
   };
   Await("a node stays full or behind", [&] { return CountNodes(is_well) == host_.size(); });
-  CheckKey(0, /*exists=*/false);
-  CheckKey(1, /*exists=*/true);
 }
 
 std::string SpaceWorld::KeyOf(size_t number) const {

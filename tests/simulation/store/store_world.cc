@@ -376,6 +376,7 @@ constexpr std::string_view kRareSituations =
     "call.unknown channel.message_missed "
     "blocking.hung_up blocking.timed_out "
     "check.health_tolerates check.operator_answer cluster.faults_outlasted "
+    "cluster.disk_stays_hung "
     "cluster.minority_never_healed cluster.process_stays_frozen cluster.size_limit_stays "
     "log.peer_avoided redis.script_in_multi txn.long_chain "
     "cluster.link_stays_broken cluster.membership_changed cluster.settings_changed "

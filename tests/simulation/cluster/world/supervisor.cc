@@ -13,6 +13,8 @@ using std::chrono::milliseconds;
 
 // The transport waits for ten seconds, and the node for one more.
 constexpr Duration kStallNoticedAfter = std::chrono::seconds(13);
+// The next probe begins within a second, and counts as hung after five.
+constexpr Duration kHangNoticedAfter = std::chrono::seconds(7);
 
 }  // namespace
 
@@ -64,6 +66,13 @@ void Supervisor::CutOff(NodeIndex node) {
     run_.network.Block(node, peer, fate == 1);
   }
   if (fate != 0) StartSoon(node);
+}
+
+void Supervisor::HangDisk(NodeIndex node) {
+  run_.record.Mark("cluster.disk_stays_hung");
+  run_.record.Trace("the disk of node " + std::to_string(node) + " hangs");
+  run_.host->machine(node).disk().Hang();
+  noticed_at_ = std::max(noticed_at_, run_.world.now() + kHangNoticedAfter);
 }
 
 }  // namespace flotilla::simulation

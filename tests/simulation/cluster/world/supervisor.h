@@ -37,7 +37,9 @@ class Supervisor {
   // Separates the machine from the core for good. If it runs, the core may still hear it, or even
   // exchange all small messages with it.
   void CutOff(NodeIndex node);
-  // The time by which the core should have noticed all that CutOff has done.
+  // The machine stays connected, but its disk answers no more.
+  void HangDisk(NodeIndex node);
+  // The time by which the core should have noticed all that these two have done.
   Duration noticed_at() const { return noticed_at_; }
 
  private:
