@@ -45,8 +45,9 @@ SnapshotSender::~SnapshotSender() {
 void SnapshotSender::Start(const raft::SnapshotRequest& request) {
   const auto backoff = backoffs_.find(request.to.replica);
   const MonoTime now = context_.env.clock.Now();
-  // An avoided peer answers heartbeats, so the core would ask for one checkpoint after the other.
+  // Such peers answer heartbeats, so the core would ask for one checkpoint after the other.
   if (now < postponed_until_ || context_.node.avoided_peers.contains(request.to.node) ||
+      IsEitherDiskStalled(request.to.node) ||
       (backoff != backoffs_.end() && now < backoff->second.until)) {
     // The core asks again after the next heartbeat.
     return finished_(request.to, request.term, /*ok=*/false, LogIndex());
@@ -86,7 +87,7 @@ SnapshotSender::Transfer* SnapshotSender::FindTo(NodeId node) {
 }
 
 void SnapshotSender::Queue(Transfer& transfer) {
-  transfer.last_connected = context_.env.clock.Now();
+  transfer.last_unhindered = context_.env.clock.Now();
   transfer.ticket =
       context_.pacing.snapshot_sends.Join([this, id = transfer.id] { Begin(*Find(id)); });
   if (transfer.ticket.granted()) return Begin(transfer);
@@ -245,13 +246,14 @@ void SnapshotSender::Tick(const raft::Configuration& members) {
       if (now - *transfer.paused_since > context_.options.snapshot_keep) forgotten.push_back(id);
       continue;
     }
-    if (context_.host.CanAsk(transfer.to.node)) transfer.last_connected = now;
+    if (context_.host.CanAsk(transfer.to.node) && !IsEitherDiskStalled(transfer.to.node))
+      transfer.last_unhindered = now;
     if (ShouldYieldSlot(transfer, now)) {
       silent.push_back(id);
       continue;
     }
     if (!transfer.running()) continue;
-    if (now - transfer.silent_since > kGiveUpAfter) {
+    if (now - std::min(transfer.silent_since, transfer.last_unhindered) > kGiveUpAfter) {
       silent.push_back(id);
     } else if (now - transfer.last_sent > kResendAfter) {
       if (now - transfer.silent_since > kInterruptedAfter) transfer.interrupted = true;
@@ -264,11 +266,16 @@ void SnapshotSender::Tick(const raft::Configuration& members) {
   for (const uint64_t id : forgotten) Finish(id, /*ok=*/false);
 }
 
-// A transfer to a disconnected peer gives up its slot, which it would otherwise hold until its
+// Offers and their answers need no disk, so they would keep the transfer alive for ever.
+bool SnapshotSender::IsEitherDiskStalled(NodeId peer) const {
+  return context_.node.disk_health.is_stalled() || context_.node.disk_health.IsStalledOn(peer);
+}
+
+// A transfer that cannot advance gives up its slot, which it would otherwise hold until its
 // timeout. Queued transfers leave first, so a running one yields only to those for other peers.
 bool SnapshotSender::ShouldYieldSlot(const Transfer& transfer, MonoTime now) const {
   const Duration grace = transfer.ticket.granted() ? 2 * kReconnectGrace : kReconnectGrace;
-  return now - transfer.last_connected > grace && context_.pacing.snapshot_sends.has_waiting();
+  return now - transfer.last_unhindered > grace && context_.pacing.snapshot_sends.has_waiting();
 }
 
 void SnapshotSender::Resume(Transfer& transfer, Term term) {

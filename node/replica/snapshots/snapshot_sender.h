@@ -100,7 +100,8 @@ class SnapshotSender {
     // Since when the peer has owed a reply.
     MonoTime silent_since;
     MonoTime last_sent;
-    MonoTime last_connected;
+    // When the peer was last connected, and both disks responded.
+    MonoTime last_unhindered;
     // The receiver's offset may differ from the last one it reported.
     bool interrupted = false;
     std::optional<MonoTime> paused_since;
@@ -124,6 +125,7 @@ class SnapshotSender {
   void Pump(Transfer& transfer);
   void OnChunk(uint64_t id, absl::StatusOr<storage::SnapshotChunk> chunk);
   void Send(uint64_t id, storage::SnapshotChunk chunk);
+  bool IsEitherDiskStalled(NodeId peer) const;
   bool ShouldYieldSlot(const Transfer& transfer, MonoTime now) const;
   void Resume(Transfer& transfer, Term term);
   void Pause(uint64_t id);
