@@ -21,9 +21,9 @@ constexpr uint64_t kRefillStepBytes = 32 * kDiskBlockBytes;
 // Writers that ask for the free space wait while the reserve grows.
 FLOTILLA_LIMIT(uint64_t, kReserveGrowthBytes, 256 << 20, 1 << 20);
 
-// How much reserve to release when a write of `bytes` finds no space for the `i`-th time. It starts
-// at the write's own size, because others may take any surplus. It then grows, because a file
-// system's overhead, and how much a truncation frees, are unpredictable.
+// How much reserve to release for a write of `bytes` in step `i`. It starts at the write's own
+// size, because others may take any surplus. It then grows, because a file system's overhead is
+// unpredictable.
 constexpr uint64_t PieceFor(uint64_t bytes, int i) {
   const uint64_t blocks = (bytes + kDiskBlockBytes - 1) / kDiskBlockBytes * kDiskBlockBytes;
   return i == 0 ? blocks : blocks + (uint64_t{16} << (2 * i)) * kDiskBlockBytes;
@@ -44,9 +44,14 @@ auto ReservedDisk::WithSpace(uint64_t bytes, uint64_t leave, Write write) {
   if (!absl::IsResourceExhausted(StatusOf(result))) return result;
   MutexLock lock(mu_);
   const uint64_t before = FreeNow();
+  int step = 0;
   for (int i = 0; i < kReleaseTries && absl::IsResourceExhausted(StatusOf(result)); ++i) {
-    if (!GiveUp(PieceFor(bytes, i), leave)) break;
+    const uint64_t piece = PieceFor(bytes, step);
+    const uint64_t free = FreeNow();
+    if (!GiveUp(piece, leave)) break;
     result = write();
+    // Another program that has taken this piece would take a larger one too.
+    if (step == 0 || FreeNow() >= free + piece / 2) ++step;
   }
   TakeBack(before);
   return result;

@@ -103,6 +103,26 @@ TEST_F(ReservedDiskTest, AProgramThatWritesDuringARemovalTakesLittleOfTheFile) {
   EXPECT_EQ(disk.Peek("/data/RESERVE").size(), kReserve - kMiB / 8);
 }
 
+TEST_F(ReservedDiskTest, AProgramThatTakesEveryReleasedPieceGetsLittle) {
+  class SharedDisk : public simulation::SimDisk {
+   public:
+    using SimDisk::SimDisk;
+    // The node looks for the second file of the reserve after it has shrunk the first.
+    absl::StatusOr<std::unique_ptr<File>> Open(const std::string& path, OpenMode mode) override {
+      if (is_filling) SetCapacity(UsedBytes());
+      return SimDisk::Open(path, mode);
+    }
+    bool is_filling = false;
+  };
+  SharedDisk disk(1);
+  ASSERT_TRUE(disk.CreateDir("/data").ok());
+  ReservedDisk reserved(disk, "/data/RESERVE", kReserve);
+  ASSERT_TRUE(reserved.FreeBytes("/data/").ok());
+  disk.is_filling = true;
+  EXPECT_TRUE(absl::IsResourceExhausted((*reserved.Open("a", OpenMode::kCreate))->Write(0, "x")));
+  EXPECT_GT(disk.Peek("/data/RESERVE").size(), kReserve - 2 * kMiB);
+}
+
 TEST_F(ReservedDiskTest, WhatFindsNoSpaceInVainCostsNothing) {
   ASSERT_TRUE(reserved_.FreeBytes("/data/").ok());
   SetFree(0);
