@@ -22,4 +22,13 @@ absl::Status CreateEmptyDir(Disk& disk, const std::string& dir) {
   return names.empty() ? absl::OkStatus() : absl::AlreadyExistsError(dir);
 }
 
+uint64_t BytesIn(Disk& disk, const std::string& dir) {
+  uint64_t bytes = 0;
+  for (const std::string& name : disk.List(dir).value_or(std::vector<std::string>())) {
+    const auto file = disk.Open(JoinPath(dir, name), OpenMode::kReadOnly);
+    if (file.ok()) bytes += (*file)->Size().value_or(0);
+  }
+  return bytes;
+}
+
 }  // namespace flotilla::storage

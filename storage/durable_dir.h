@@ -2,6 +2,7 @@
 #ifndef FLOTILLA_STORAGE_DURABLE_DIR_H_
 #define FLOTILLA_STORAGE_DURABLE_DIR_H_
 
+#include <cstdint>
 #include <string>
 
 #include "absl/status/status.h"
@@ -15,6 +16,9 @@ absl::Status SyncDirAndParents(Disk& disk, const std::string& dir);
 
 // Creates it, unless it is there already. kAlreadyExists, nothing changed, when it is not empty.
 absl::Status CreateEmptyDir(Disk& disk, const std::string& dir);
+
+// The size of the files directly in `dir`. What cannot be read counts as empty.
+uint64_t BytesIn(Disk& disk, const std::string& dir);
 
 }  // namespace flotilla::storage
 

@@ -106,12 +106,13 @@ ExitCode RunDebugRecover(Context& context, const DebugRecoverArguments& argument
   PosixBackgroundPool pool(1);
   std::random_device device;
   Random random((uint64_t{device()} << 32) | device());
+  storage::LevelDBOptions options{.open_tables_max = 256};
+  options.reserved_disk_bytes = 1 << 20;
   // Nothing can be promised after a failed sync, and ending here is as safe as a crash.
-  storage::LevelDBEngineSource engines({.open_tables_max = 256}, disk, clock, pool,
-                                       [&err](const absl::Status& why) {
-                                         (void)ReportFailure(err, why, kRunAgain);
-                                         std::_Exit(kExitOther);
-                                       });
+  storage::LevelDBEngineSource engines(options, disk, clock, pool, [&err](const absl::Status& why) {
+    (void)ReportFailure(err, why, kRunAgain);
+    std::_Exit(kExitOther);
+  });
   const auto places_of = [&](const std::vector<std::string>& dirs) {
     std::vector<node::DirPlace> places;
     for (const std::string& dir : dirs) places.push_back({dir, disk, clock, engines, pool, random});

@@ -15,6 +15,7 @@
 #include "node/recovery/survivors.h"
 #include "node/replica/start/replica_start.h"
 #include "node/state/recovery_marks.h"
+#include "storage/durable_dir.h"
 
 namespace flotilla::node {
 
@@ -296,8 +297,30 @@ std::set<NodeId> OfflineRecovery::Elsewhere() const {
   return nodes;
 }
 
+// Other revived replicas link their old tables, but an assembled one is a full copy.
+absl::Status OfflineRecovery::CheckSpace(StoppedDir& dir) const {
+  const DirPlace& place = dir.place();
+  uint64_t needed = 0;
+  for (const ShardPlan& shard : plan_.shards) {
+    const storage::RecoveredGroup* const group = dir.Find(shard.from.descriptor.shard);
+    if (!shard.from.is_assembled || !IsToRevive(shard, dir) || group == nullptr) continue;
+    needed +=
+        storage::BytesIn(place.disk, dir.data().GenerationPath(group->group, group->generation));
+  }
+  if (needed == 0) return absl::OkStatus();
+  FLOTILLA_ASSIGN_OR_RETURN(const uint64_t free, place.disk.FreeBytes(place.path));
+  if (free >= needed) return absl::OkStatus();
+  return absl::ResourceExhaustedError(place.path + " has " + std::to_string(free) +
+                                      " bytes free, and needs " + std::to_string(needed) +
+                                      "; free some space, or move it to a larger volume");
+}
+
 absl::Status OfflineRecovery::Apply() {
   if (!plan_.ChangesAnything()) return absl::OkStatus();
+  // No node can start once the directories are marked.
+  for (const auto& dir : dirs_) {
+    if (pending_.empty()) FLOTILLA_RETURN_IF_ERROR(CheckSpace(*dir));
+  }
   std::vector<StoppedDir*> unfinished;
   for (const auto& dir : dirs_) {
     const Identity& identity = dir->data().identity();

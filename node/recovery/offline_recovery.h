@@ -57,6 +57,7 @@ class OfflineRecovery {
   absl::Status AdoptPendingSurveys();
   absl::Status Survey();
   absl::Status CheckMatchesSurvey(StoppedDir& dir) const;
+  absl::Status CheckSpace(StoppedDir& dir) const;
   absl::StatusOr<NodeSurvey> SurveyOf(StoppedDir& dir) const;
   absl::Status OpenCopies(const std::vector<DirPlace>& copies);
   std::vector<StoppedDir*> Sources() const;

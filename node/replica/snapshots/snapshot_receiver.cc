@@ -7,6 +7,7 @@
 #include "base/limit.h"
 #include "base/status_macros.h"
 #include "kv/cluster_version.h"
+#include "storage/durable_dir.h"
 
 namespace flotilla::node {
 
@@ -25,15 +26,6 @@ absl::Status CheckSpace(Disk& disk, const NodeOptions& options, uint64_t bytes) 
   if (free >= needed) return absl::OkStatus();
   return absl::ResourceExhaustedError("the disk is full: " + std::to_string(free) +
                                       " bytes free, " + std::to_string(needed) + " needed");
-}
-
-uint64_t BytesIn(Disk& disk, const std::string& dir) {
-  uint64_t bytes = 0;
-  for (const std::string& name : disk.List(dir).value_or(std::vector<std::string>())) {
-    const auto file = disk.Open(JoinPath(dir, name), OpenMode::kReadOnly);
-    if (file.ok()) bytes += (*file)->Size().value_or(0);
-  }
-  return bytes;
 }
 
 }  // namespace
@@ -133,7 +125,8 @@ void SnapshotReceiver::StartWriting() {
         *status = CheckSpace(*disk, options, bytes);
         *fits_without_tables =
             absl::IsResourceExhausted(*status) &&
-            CheckSpace(*disk, options, bytes - std::min(bytes, BytesIn(*disk, tables))).ok();
+            CheckSpace(*disk, options, bytes - std::min(bytes, storage::BytesIn(*disk, tables)))
+                .ok();
         if (status->ok()) *status = disk->RemoveTree(dir);
         if (status->ok()) *status = writer->Start();
       },
