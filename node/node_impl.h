@@ -126,6 +126,7 @@ class NodeImpl final : public Node, public ClusterJoin::Listener {
     bool IsSettled(ShardId shard, ReplicaId replica) const override {
       return node_.replicas_->IsSettled(shard, replica);
     }
+    bool HasFailed(ShardId shard) const override { return node_.replicas_->HasFailed(shard); }
     void RunChild(ReplicaStart start, ShardId parent, bool campaign) override {
       node_.replicas_->RunChild(std::move(start), parent, campaign);
     }

@@ -92,6 +92,8 @@ class ReplicaTable {
   bool Knows(ShardId shard) const;
   // Whether this node has a replica of the shard, or has removed this one.
   bool IsSettled(ShardId shard, ReplicaId replica) const;
+  // Whether the shard's replica has failed, be it closed or still running.
+  bool HasFailed(ShardId shard) const;
 
  private:
   // A view of a replica of a shard that a split has made. It runs, or is too damaged to be opened.
@@ -117,8 +119,6 @@ class ReplicaTable {
   void PutOffReopening(ShardId shard);
   void WriteTombstone(ShardId shard, ReplicaId replica, const std::vector<Generation>& generations);
   void RemoveStates(ShardId shard, const std::vector<Generation>& generations);
-  // Whether the shard's replica has failed, be it closed or still running.
-  bool HasFailed(ShardId shard) const;
   void RewriteFailed(const std::vector<ShardId>& pinning, uint64_t closed_bytes);
   int CountWorthRewriting(const std::vector<ShardId>& pinning, uint64_t closed_bytes) const;
   bool WasRemoved(ShardId shard, ReplicaId replica) const;

@@ -245,6 +245,15 @@ bool ReplicaMembership::CanSpare(const raft::Member& member, LogIndex index) con
   });
 }
 
+bool ReplicaMembership::MayHaveLastRowsOfChild(const raft::Member& member) const {
+  const auto& split = shared_.applied.last_split;
+  if (!split.has_value() || !context_.host.HasFailed(split->child.shard)) return false;
+  return std::ranges::any_of(shared_.core.Status().peers, [&](const raft::PeerProgress& peer) {
+    return peer.member == member && peer.is_voter && !peer.lacks_state &&
+           !HasFinishedSplit(peer, shared_.applied);
+  });
+}
+
 bool ReplicaMembership::IsRemoved() const {
   const raft::Configuration& active = shared_.core.configuration();
   return active == shared_.applied.configuration && !active.IsMember(shared_.self.replica) &&

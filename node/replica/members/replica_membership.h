@@ -45,6 +45,9 @@ class ReplicaMembership {
   // Whether this replica leads, and a majority of the voters without `member` has a state that
   // contains the entry.
   bool CanSpare(const raft::Member& member, LogIndex index) const;
+  // Whether a voter has missed the last split, whose child has failed here. A snapshot would delete
+  // the child's rows there, and those may be the last readable ones.
+  bool MayHaveLastRowsOfChild(const raft::Member& member) const;
   // Whether the group has removed this replica for good.
   bool IsRemoved() const;
   // Whether this replica leads and waits for another member to take over.

@@ -29,6 +29,8 @@ class ReplicaHost : public ShardRouter {
   // Whether this node has a replica of the shard, or has removed this one. A split makes the
   // child's replica only while this is false.
   virtual bool IsSettled(ShardId shard, ReplicaId replica) const = 0;
+  // Whether this node's replica of the shard is damaged, or has failed otherwise.
+  virtual bool HasFailed(ShardId shard) const = 0;
   // Records a child's first state in the log, runs the child, and gives the waiting parent a turn.
   // With `campaign`, a child without a leader asks for votes at once. The state is dropped if
   // another replica of the child is starting.

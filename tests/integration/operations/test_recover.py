@@ -24,6 +24,7 @@ from chaos.clusters.processes import wait_until
 from chaos.clusters.python_api import api
 from elections import connect
 from shell import Shell
+from small_disks import as_root, small_disk
 
 # Every shard grows back by two snapshots, which a test must wait for.
 FEW_SHARDS = ("--shards=4",)
@@ -282,6 +283,52 @@ def test_a_shard_is_assembled_from_three_damaged_replicas(
     for node in cluster.nodes:
         node.start()
     assert tool.scan(cluster.leader()) == rows
+
+
+@as_root
+def test_a_recovery_checks_the_space_first_and_needs_no_more_than_the_shard_takes(
+        make_cluster: MakeCluster, tool: Tool, tmp_path: pathlib.Path) -> None:
+    cluster = make_cluster(size=1, flags=FLUSH_OFTEN).start()
+    node, = cluster.nodes
+    fill_tables(cluster)
+    damage_value(node, "k05")
+    with small_disk(tmp_path / "disk", 60) as disk:
+        data = shutil.copytree(node.data, disk / "data", ignore=shutil.ignore_patterns("RESERVE"))
+        apply = (data, "--apply", "--accept-loss", tool.recover(data)["loss_code"])
+        other = disk / "other"
+        other.write_bytes(bytes(shutil.disk_usage(disk).free - 2**20))
+        before = contents(data)
+        assert "larger volume" in tool.run("debug", "recover", *apply, code=None).stderr
+        assert contents(data) == before
+        other.unlink()
+        assert tool.recover(*apply)["applied"]
+
+
+def test_a_node_that_missed_a_split_keeps_the_last_rows_of_the_child(
+        make_cluster: MakeCluster, tool: Tool) -> None:
+    cluster = make_cluster(flags=FLUSH_OFTEN).start()
+    leader, other, away = cluster.leader_first()
+    assert slot_of("b") < 8192 <= slot_of("a")
+    put(leader, "a")
+    await_catching_up(away, leader)
+    away.terminate()
+    tool.run("--endpoints", leader.client, "shard", "split", 1, "--at", 8192)
+    with connect(leader) as client:
+        for _ in range(24):
+            client.put("b", os.urandom(250_000).hex())
+            client.put("{a}padding", os.urandom(250_000).hex())
+    cluster.stop()
+    for node in (leader, other):
+        for manifest in (node.data / "shards/1000000").rglob("MANIFEST-*"):
+            manifest.unlink()
+    for node in cluster.nodes:
+        node.start()
+    for _ in range(50):
+        put(cluster.leader(), "b")
+    cluster.stop()
+    report = tool.recover(*(node.data for node in cluster.nodes))
+    child, = (each for each in report["shards"] if each["shard_id"] == 1_000_000)
+    assert (child["fate"], child.get("node_id")) == ("revived", away.number)
 
 
 def test_rows_that_no_replica_has_are_named_and_need_consent(
