@@ -142,7 +142,7 @@ class HealthCheck {
   void ExamineSlots() {
     if (cluster_.knows_all_shards()) return;
     unavailable_ = true;
-    Add("slots_unknown", 0, "some slots have no replica on any node that answers");
+    Add("slots_unknown", 0, "some slots have no readable replica on any node that answers");
   }
 
   const NodeStatus* AnswerOf(uint64_t node) const {
@@ -177,10 +177,12 @@ class HealthCheck {
     return replica.state != "silent" || FollowsLeader(replica.node_id, shard);
   }
 
-  // A damaged replica goes on voting while it is repaired, and then answers its leader.
+  // A damaged replica goes on voting while it is repaired, and then answers its leader. It cannot
+  // trim its log, so a full disk ends that.
   bool VotesDuringRepair(const ShardReplica& replica, const ShardStatus& shard) const {
     const NodeStatus* const leader = AnswerOf(shard.leader_node_id);
-    if (replica.state != "failed" || leader == nullptr) return false;
+    if (replica.state != "failed" || leader == nullptr || RefusesWrites(replica.node_id))
+      return false;
     for (const ReplicaStatus& led : health::AllReplicasOf(*leader)) {
       if (led.shard_id != shard.shard_id) continue;
       const auto member = std::ranges::find(led.members, replica.node_id, &MemberProgress::node_id);
@@ -253,7 +255,8 @@ class HealthCheck {
   // A recovery stops the cluster and may lose writes, so it comes after the nodes that may return.
   const char* RemedyForFailure(const ShardStatus& shard, bool has_majority) const {
     if (has_majority) {
-      return "check that node's disk; the replica is reopened or repaired automatically";
+      return "check that node's disk; the replica is reopened or repaired automatically, if the "
+             "disk has room for another copy of the shard";
     }
     const auto is_away = [this](const auto& node) { return AnswerOf(node.first) == nullptr; };
     const auto is_member = [&shard](const auto& node) {
@@ -273,9 +276,12 @@ class HealthCheck {
   // node's report and not by the shard's.
   void ExamineFailure(const ReplicaStatus& replica, uint64_t node_id) {
     if (replica.failure.empty()) return;
+    const std::string first = AnswerOf(node_id)->disk_full
+                                  ? "first free enough space for another copy of the shard; "
+                                  : "";
     AddOfShard(replica.shard_id, "replica_failed", node_id,
                "the replica on " + NameOf(node_id) + " has failed: " + replica.failure + "; " +
-                   remedies_[replica.shard_id]);
+                   first + remedies_[replica.shard_id]);
   }
 
   // The nodes of one host count once, because they can hold only one replica of a shard.

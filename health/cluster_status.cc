@@ -79,7 +79,7 @@ std::vector<std::string> ClusterStatus::problems() const {
     }
   }
   if (AnySlotIsKnown(nodes) && !knows_all_shards()) {
-    problems.emplace_back("some slots have no replica on any node that answers");
+    problems.emplace_back("some slots have no readable replica on any node that answers");
   }
   for (const auto& [shard, led] : shard_is_led) {
     if (!led) problems.push_back("shard " + std::to_string(shard) + " has no leader");

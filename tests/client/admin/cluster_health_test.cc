@@ -223,9 +223,18 @@ TEST_F(ClusterHealthTest, LaggingAndFailedReplicasAreNamed) {
   cluster_.nodes[1].replicas[1].failure = "checksum mismatch";
   EXPECT_THAT(Problems(),
               ElementsAre("shard 2: the replica on node 2 has failed: checksum mismatch; check "
-                          "that node's disk; the replica is reopened or repaired automatically",
+                          "that node's disk; the replica is reopened or repaired automatically, if "
+                          "the disk has room for another copy of the shard",
                           "shard 1: the replica on node 2 is receiving a snapshot",
                           "shard 2: 2 of 3 voters up"));
+}
+
+TEST_F(ClusterHealthTest, DamagedReplicasOnFullDisksMakeNoMajority) {
+  for (const size_t node : {1, 2}) cluster_.nodes[node].replicas[0].failure = "checksum mismatch";
+  EXPECT_EQ(cluster_.health().state, "degraded");
+  for (const size_t node : {1, 2}) cluster_.nodes[node].disk_full = true;
+  EXPECT_EQ(cluster_.health().state, "unavailable");
+  EXPECT_THAT(Problems(), testing::Contains(HasSubstr("mismatch; first free enough space")));
 }
 
 TEST_F(ClusterHealthTest, AReplicaThatCouldNotBeOpenedIsNamedWithItsCauseAndTheRemedy) {
