@@ -27,6 +27,7 @@ SALVAGE = "storage/leveldb/leveldb_salvage.cc"
 TABLE = "storage/leveldb/damaged_table.cc"
 
 mutant = functools.partial(mutants.mutant, world="backup")
+damage = functools.partial(mutants.mutant, world="assembly")
 
 MUTANTS = [
     mutant("backup_trusts_earlier_files", "A new point builds on a file that is missing.",
@@ -155,33 +156,33 @@ MUTANTS = [
            "kFinishedRecoveryFile)));\n"
            "  FLOTILLA_RETURN_IF_ERROR(dir.data().SaveIdentity(std::move(identity)));\n",
            ("recovery fails",)),
-    mutant("recovery_assembles_nothing", "One damaged block makes a replica useless.",
+    damage("recovery_assembles_nothing", "One damaged block makes a replica useless.",
            "node/recovery/offline_recovery.cc", "if (survivors.CanElect(shard)) continue;",
            "if (survivors.CanElect(shard) || !nodes.empty()) continue;", NEEDLESS),
-    mutant("recovery_lets_damaged_replicas_vote", "They elect a leader beside the revived replica.",
+    damage("recovery_lets_damaged_replicas_vote", "They elect a leader beside the revived replica.",
            "node/recovery/offline_recovery.cc", "marks[id] = storage::SuspectRecord();", "",
            WRONG_ROWS),
-    mutant("salvage_shows_older_levels", "A replaced row comes back from beneath a damaged block.",
+    damage("salvage_shows_older_levels", "A replaced row comes back from beneath a damaged block.",
            SALVAGE, "if (cursor.unknown().Contains(key_)) return true;", "", WRONG_ROWS),
-    mutant("salvage_overlooks_damaged_block", "The rows of a damaged block count as absent.",
+    damage("salvage_overlooks_damaged_block", "The rows of a damaged block count as absent.",
            TABLE, "table.unknown.Add(KeysBetween(opened, listed, previous, version));", "",
            WRONG_ROWS),
-    mutant("salvage_overlooks_end_of_table", "The rows behind a cut count as absent.",
+    damage("salvage_overlooks_end_of_table", "The rows behind a cut count as absent.",
            TABLE, 'table.unknown.Add(KeysBetween(opened, listed, previous, ""));', "", WRONG_ROWS),
-    mutant("salvage_needs_the_index", "A damaged index costs the whole table.",
+    damage("salvage_needs_the_index", "A damaged index costs the whole table.",
            TABLE, "if (read.ok()) read = FindSoundRows(disk, listed, table);",
            'if (read.ok()) read = absl::DataLossError("");', NEEDLESS),
-    mutant("assembly_ignores_entries_between_flushes", "A row of another index counts as current.",
+    damage("assembly_ignores_entries_between_flushes", "A row of another index counts as current.",
            ASSEMBLY, "  usable.Remove(changes.rows);\n  // Nothing", "  // Nothing",
            (*WRONG_ROWS, "CHECK failed")),
-    mutant("assembly_replays_no_older_flush", "What the log has changed counts as lost.",
+    damage("assembly_replays_no_older_flush", "What the log has changed counts as lost.",
            ASSEMBLY, "rows->unknown().empty() || flushes.size() == 1", "!flushes.empty()",
            (*NEEDLESS, "recovery fails")),
-    mutant("replay_takes_unknown_row_for_absent", "A counter begins anew, and nobody is told.",
+    damage("replay_takes_unknown_row_for_absent", "A counter begins anew, and nobody is told.",
            ASSEMBLED, "if (!row.has_value() && rows_.unknown().Contains(key)) return UnknownRow();",
            "", WRONG_ROWS),
-    mutant("recovery_names_no_key_in_doubt", "The report omits what was replayed without a row.",
+    damage("recovery_names_no_key_in_doubt", "The report omits what was replayed without a row.",
            ASSEMBLY, "loss.in_doubt = KeysOfRows(rest.rows);", "", WRONG_ROWS),
-    mutant("recovery_keeps_part_of_collection", "A hash lacks fields, and nobody is told.",
+    damage("recovery_keeps_part_of_collection", "A hash lacks fields, and nobody is told.",
            REMAINING, "stays = has_only_root ||", "stays = has_only_root || stays ||", WRONG_ROWS),
 ]

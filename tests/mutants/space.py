@@ -58,6 +58,8 @@ MUTANTS = [
     mutant("writes_outrun_the_check", "Writes may fill the disk between two checks.", OWNER,
            ": Beyond(node_.unchecked_limit_, node_.unchecked_bytes_);", ": UINT64_MAX;", STUCK,
            "space"),
+    mutant("writes_count_on_free_space", "Writes between two checks may exceed the reserve.", OWNER,
+           "2 * limits().ResumeMargin())", "UINT64_MAX)", STUCK, "space"),
     mutant("follower_appends_without_room", "A follower's log takes the room of its flush.",
            ADMISSION, "if (shared_.space.RoomForEntries() == 0 &&", "if (false &&", STUCK, "space"),
     mutant("tables_are_never_dropped", "A replica waits for room for a second copy.",

@@ -25,6 +25,7 @@ std::vector<NamedWorld> AllWorlds() {
       {"cluster", RunClusterWorld, RequiredClusterMarks(), 100, kClusterRegressions},
       {"raft", RunRaftWorld, RequiredRaftMarks(), 100, kRaftRegressions},
       {"backup", RunBackupWorld, RequiredBackupMarks(), 25, kBackupRegressions},
+      {"assembly", RunAssemblyWorld, {}, 5},
       {"scrub", RunScrubWorld, RequiredScrubMarks(), 20, kScrubRegressions},
       {"rollback", RunRollbackWorld, RequiredRollbackMarks(), 20},
       {"repair", RunRepairWorld, RequiredRepairMarks(), 20},

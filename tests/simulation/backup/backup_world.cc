@@ -53,9 +53,8 @@ class BackupWorld {
   explicit BackupWorld(const RunRequest& request)
       : request_(request), random_(SimWorld(request.seed).Stream("options")), ledger_(random_) {}
 
-  RunResult Run() {
-    // No seed in regression_seeds.h from before these runs is among them.
-    if (request_.seed % 8 == 7) {
+  RunResult Run(bool damages_all) {
+    if (damages_all) {
       DamageAllReplicas();
     } else {
       BackUpAndRestore();
@@ -209,7 +208,14 @@ class BackupWorld {
 
 }  // namespace
 
-RunResult RunBackupWorld(const RunRequest& request) { return BackupWorld(request).Run(); }
+// No seed in regression_seeds.h from before the runs with damage is among them.
+RunResult RunBackupWorld(const RunRequest& request) {
+  return BackupWorld(request).Run(/*damages_all=*/request.seed % 8 == 7);
+}
+
+RunResult RunAssemblyWorld(const RunRequest& request) {
+  return BackupWorld(request).Run(/*damages_all=*/true);
+}
 
 std::span<const std::string_view> RequiredBackupMarks() { return kBackupMarks; }
 

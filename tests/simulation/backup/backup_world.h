@@ -17,6 +17,8 @@ namespace flotilla::simulation {
 
 // Runs one seed, with all options drawn from it.
 RunResult RunBackupWorld(const RunRequest& request);
+// Only the runs that damage all replicas.
+RunResult RunAssemblyWorld(const RunRequest& request);
 
 // A sweep must have seen these situations.
 std::span<const std::string_view> RequiredBackupMarks();

@@ -66,6 +66,8 @@ FaultyCluster::FaultyCluster(uint64_t seed, const FaultyClusterOptions& options,
   true_clock_.JumpWall(options.wall_offset);
   for (const auto& machine : run_.host->machines()) {
     machine->clock().JumpWall(options.wall_offset);
+    Random random = run_.world.Stream("skew of", machine->node());
+    if (has_skew_) machine->clock().JumpWall(std::chrono::milliseconds(random.Below(300)));
     nodes_.push_back(machine->node());
   }
   AddFaults(options.far_jump_interval);

@@ -60,7 +60,9 @@ class FaultyCluster final : public BlockingCluster {
   Duration WhenWas(WallTime time) const { return now() - (true_clock_.WallNow() - time); }
   // Whether a clock can be wrong at all, and whether by so little that no stamp shows it.
   bool has_wrong_clocks() const { return has_far_jumps_ || has_drifting_clocks(); }
-  bool has_drifting_clocks() const { return run_.options.nemesis.clock > Duration::zero(); }
+  bool has_drifting_clocks() const {
+    return has_skew_ || run_.options.nemesis.clock > Duration::zero();
+  }
 
  private:
   void AddFaults(Duration far_jump_interval);
@@ -79,6 +81,8 @@ class FaultyCluster final : public BlockingCluster {
   MemberChanger member_changer_{run_, shards_, supervisor_};
   ShardSplitter splitter_{run_, shards_, runner_};
   const bool has_far_jumps_;
+  // The wall clocks differ by less than a second, which no check of the stamps can notice.
+  const bool has_skew_ = !has_far_jumps_ && run_.world.Stream("skew").Chance(1, 3);
   std::set<NodeIndex> jumped_;
   std::vector<NodeIndex> nodes_;
   bool is_down_ = false;

@@ -155,6 +155,10 @@ void ClusterHost::Start(NodeIndex node) {
           record_.Fail("node " + std::to_string(node) + " logs " + std::string(event) +
                        " although no disk has gone back in time");
         }
+        if (event == "replica_removed" && !options_.logs_may_fork) {
+          operator_judge_.OnRemoved(ShardId(std::get<uint64_t>(fields.begin()[0].value)),
+                                    ReplicaId(std::get<uint64_t>(fields.begin()[1].value)));
+        }
         events_.logged(node, event);
         events_.logged_fields(node, event, fields);
       });

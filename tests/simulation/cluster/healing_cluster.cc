@@ -154,7 +154,9 @@ std::set<NodeIndex> HealingCluster::HealMajority() {
     if (machine.running() && random.Chance(1, 6)) {
       run_.record.Mark("cluster.process_stays_frozen");
       machine.executor().Stall(run_.world.now() + std::chrono::hours(1));
-    } else if (machine.running() && run_.world.Stream("hung disk", node).Chance(1, 5)) {
+    } else if (machine.running() && minority.size() == 1 &&
+               run_.world.Stream("hung disk").Chance(1, 4)) {
+      // Among several broken machines, it could be the relay by which another one keeps leading.
       supervisor_.HangDisk(node);
     } else {
       supervisor_.CutOff(node);

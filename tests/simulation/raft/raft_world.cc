@@ -1,6 +1,7 @@
 #include "tests/simulation/raft/raft_world.h"
 
 #include <algorithm>
+#include <numeric>
 #include <string>
 #include <utility>
 
@@ -111,6 +112,12 @@ RunResult RaftWorld::Run() {
     RequireProgress(core);
     HideLeader(core);
     RequireStandstill(core);
+    // The others return, perhaps with a later term, to leaders that do not need them.
+    std::vector<NodeIndex> all(options_.machines);
+    std::iota(all.begin(), all.end(), NodeIndex{0});
+    HealCore(all);
+    awaited_.clear();
+    RequireProgress(all);
   }
   return ResultOf(world_, record_, faults_.count());
 }

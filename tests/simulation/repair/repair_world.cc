@@ -63,10 +63,12 @@ class RepairWorld {
  private:
   void DamageAmidFaults();
   void DamageInCalm();
+  void DamageBesideLaggard();
   void DamageTables();
   void DamageLogs();
   void FailReadsForAWhile();
   void CutPower();
+  void Isolate(NodeIndex node, bool is_isolated);
   void RunFor(Duration time) { cluster_.runner().RunUntil(run_.world.now() + time); }
   void KeepWriting();
   void Put();
@@ -126,7 +128,8 @@ void RepairWorld::DamageAmidFaults() {
 }
 
 void RepairWorld::DamageInCalm() {
-  const uint64_t kind = run_.random.Below(6);
+  const uint64_t kind = run_.random.Below(9);
+  if (kind >= 6) return DamageBesideLaggard();
   if (kind == 0) return FailReadsForAWhile();
   if (kind == 1) {
     spared_.reset();
@@ -143,6 +146,33 @@ void RepairWorld::DamageInCalm() {
     if (kind == 4) damage_.HitIdentity(node);
   }
   if (run_.random.Chance(1, 2)) CutPower();
+}
+
+// The only sound machine lacks the newest entries, so it cannot win an election.
+void RepairWorld::DamageBesideLaggard() {
+  const NodeIndex laggard = spared_.value_or(0);
+  Isolate(laggard, true);
+  RunFor(milliseconds(run_.random.Between(50, 1'500)));
+  is_writing_ = false;
+  const bool hits_logs = run_.random.Chance(1, 2);
+  for (NodeIndex node = 0; node < run_.host->size(); ++node) {
+    if (node != laggard) hits_logs ? damage_.HitLog(node) : damage_.HitTables(node);
+  }
+  CutPower();
+  Isolate(laggard, false);
+  // This machine may have the only other copy of a lost entry.
+  const NodeIndex late = (laggard + 1) % run_.options.nodes;
+  Isolate(late, true);
+  RunFor(seconds(4));
+  Isolate(late, false);
+}
+
+void RepairWorld::Isolate(NodeIndex node, bool is_isolated) {
+  for (NodeIndex peer = 0; peer < run_.host->size(); ++peer) {
+    if (peer == node) continue;
+    run_.network.Block(node, peer, is_isolated);
+    run_.network.Block(peer, node, is_isolated);
+  }
 }
 
 // Spares one machine that has a state of every shard, and does nothing if there is none.

@@ -44,7 +44,8 @@ struct SpacePlan {
   bool spares_one_disk;
   bool keeps_filling;  // until the last delete
   bool restarts;
-  size_t window;  // of requests in flight
+  bool changes_leaders;  // during the deletes
+  size_t window;         // of requests in flight
 };
 
 SpacePlan::SpacePlan(Random& random)
@@ -60,19 +61,19 @@ SpacePlan::SpacePlan(Random& random)
       has_scattered_keys(random.Chance(1, 2)),
       rests(random.Chance(1, 2)),
       splits(random.Chance(1, 2)),
-      moves(fault == Fault::kProgramFills && random.Chance(1, 3)),
+      moves((fault == Fault::kProgramFills || fault == Fault::kNodeReturns) && random.Chance(1, 3)),
       spares_one_disk(random.Chance(1, 5)),
       keeps_filling(random.Chance(1, 5)),
       restarts(random.Chance(1, 4)),
+      changes_leaders(random.Chance(1, 3)),
       window(size_t{16} << random.Below(6)) {}
 
 std::string SpacePlan::ToString() const {
   return absl::StrFormat(
-      "fault %d, min_free %d, data %d, row %d, key %d, scattered %d, rests %d, splits %d, moves "
-      "%d, "
-      "spares one %d, keeps filling %d, restarts %d, window %d",
+      "fault %d, min_free %d, data %d, row %d, key %d, scattered %d, rests %d, splits %d, "
+      "moves %d, spares one %d, keeps filling %d, restarts %d, changes leaders %d, window %d",
       static_cast<int>(fault), min_free_bytes, data_bytes, row_bytes, key_bytes, has_scattered_keys,
-      rests, splits, moves, spares_one_disk, keeps_filling, restarts, window);
+      rests, splits, moves, spares_one_disk, keeps_filling, restarts, changes_leaders, window);
 }
 
 node::NodeOptions DrawScaledNode(const SpacePlan& plan, Random& random) {
@@ -84,6 +85,7 @@ node::NodeOptions DrawScaledNode(const SpacePlan& plan, Random& random) {
   node.LimitSpace(node::SpaceLimits(plan.min_free_bytes, node.log.segment_bytes));
   node.memtable_budget_bytes = random.Pick<uint64_t>({24, 384}) * kScaledMiB;
   if (plan.fault == SpacePlan::Fault::kNodeReturns) node.compact_log_entries = 1;
+  node.snapshot_max_sends = random.Between(1, 2);
   node.snapshot_bytes_per_second = random.Pick<uint64_t>({8, 128}) * kScaledMiB;
   for (auto* const bytes :
        {&node.flush_log_bytes, &node.rest_flush_bytes, &node.reclaim_slack_bytes,
@@ -118,11 +120,13 @@ class SpaceWorld {
   ClusterHostOptions HostOptions() const;
   ClusterHost::Events Events();
   void Load();
+  void BeginMove();
   void Reshard();
   void FillDisks();
   void RefuseWritesOnOneDisk();
   void ReturnWithLittleRoom();
   void DeleteHalf();
+  void CutAllLinksSoon(int times);
   void CheckRecovery();
   void AwaitWell();
 
@@ -210,16 +214,19 @@ void SpaceWorld::Load() {
   world_.RunFor(plan_.rests ? std::chrono::seconds(25) : std::chrono::seconds(1));
 }
 
+// Moves a replica of the last shard to the spare machine.
+void SpaceWorld::BeginMove() {
+  const std::optional<NodeIndex> leader = host_.LeaderOf(kv::kMetadataShard);
+  if (!leader.has_value()) return;
+  const sharding::MoveReplica move{ShardId(node_.initial_shards), NodeOf(2), NodeOf(3)};
+  host_.machine(*leader).executor().Post(
+      [node = host_.node(*leader), move] { node->BeginOperation(move, [](const auto&) {}); });
+}
+
 void SpaceWorld::Reshard() {
-  const auto begin = [this](const sharding::Step& step) {
-    if (const std::optional<NodeIndex> leader = host_.LeaderOf(kv::kMetadataShard)) {
-      host_.machine(*leader).executor().Post(
-          [node = host_.node(*leader), step] { node->BeginOperation(step, [](const auto&) {}); });
-    }
-  };
   if (plan_.moves) {
     Await("no replica is moved", [&] {
-      begin(sharding::MoveReplica{ShardId(node_.initial_shards), NodeOf(2), NodeOf(3)});
+      BeginMove();
       return record_.marks().contains("log.snapshot_receive_started");
     });
   }
@@ -308,26 +315,65 @@ void SpaceWorld::ReturnWithLittleRoom() {
   world_.RunFor(std::chrono::seconds(25));
   SimDisk& disk = host_.machine(0).disk();
   disk.SetCapacity(disk.UsedBytes() + plan_.min_free_bytes * 5 / 4);
-  host_.machine(1).Kill();
-  world_.RunFor(std::chrono::seconds(2));
-  host_.Start(0);
-  world_.RunFor(std::chrono::seconds(10));
-  if (record_.marks().contains("log.replica_tables_dropped"))
-    record_.Fail("a replica has dropped its tables, although only one other has a state");
-  host_.Start(1);
+  if (!plan_.moves && random_.Chance(1, 2)) {
+    host_.machine(1).Kill();
+    world_.RunFor(std::chrono::seconds(2));
+    host_.Start(0);
+    world_.RunFor(std::chrono::seconds(10));
+    if (record_.marks().contains("log.replica_tables_dropped"))
+      record_.Fail("a replica has dropped its tables, although only one other has a state");
+    host_.Start(1);
+  } else {
+    // It fails again during its first copy, for longer than the sender waits.
+    host_.Start(0);
+    const Duration end = world_.now() + std::chrono::seconds(5);
+    while (world_.now() < end && !record_.marks().contains("log.snapshot_receive_started"))
+      world_.RunFor(std::chrono::milliseconds(1));
+    if (plan_.moves) {
+      disk.Hang();
+      Await("a hung disk holds up the copies for another node", [&] {
+        BeginMove();
+        const auto copy = host_.ReplicaOf(3, ShardId(node_.initial_shards));
+        return copy.has_value() && !copy->raft.applied.is_none();
+      });
+    }
+    host_.machine(0).Kill();
+    world_.RunFor(std::chrono::seconds(20));
+    host_.Start(0);
+  }
   AwaitWell();
+  // A copy may leave less room than its largest table needs (docs/reference/storage.md).
+  disk.SetCapacity(UINT64_MAX);
 }
 
 void SpaceWorld::DeleteHalf() {
   std::vector<kv::Operation> deletes;
   for (size_t key = 0; key < keys_; key += 2) deletes.emplace_back(kv::Delete{KeyOf(key)});
   const bool kept_filling = is_filling_;
+  if (plan_.changes_leaders) CutAllLinksSoon(/*times=*/3);
   Perform("deletes", std::exchange(deletes, {}));
   is_filling_ = false;
   // The other program has taken what those deletes have freed.
   for (size_t key = 3; kept_filling && key < keys_; key += 2)
     deletes.emplace_back(kv::Delete{KeyOf(key)});
   Perform("further deletes", std::move(deletes));
+}
+
+// The next leaders find their followers' room used up by entries that are not committed.
+void SpaceWorld::CutAllLinksSoon(int times) {
+  const auto block = [this](bool is_blocked) {
+    for (NodeIndex from = 0; from < kFilledNodes; ++from) {
+      for (NodeIndex to = 0; to < kFilledNodes; ++to) {
+        if (from != to) network_.Block(from, to, is_blocked);
+      }
+    }
+  };
+  const Duration delay = random_.Exponential(std::chrono::milliseconds(times == 3 ? 5 : 1'000));
+  world_.After(delay, EventKind::kWorld, kWorldNode, [block] { block(true); });
+  world_.After(delay + std::chrono::seconds(2), EventKind::kWorld, kWorldNode, [=, this] {
+    block(false);
+    if (times > 1) CutAllLinksSoon(times - 1);
+  });
 }
 
 void SpaceWorld::CheckRecovery() {

@@ -66,6 +66,7 @@ class StoreWorld {
     callers_.RestUntil(Duration::max());
   }
   void OutlastFaults();
+  void LoseOneKindOfMessage();
   void HealAll();
   void DemandProgress();
   void UseLeasesAlone();
@@ -195,7 +196,7 @@ void StoreWorld::RunFaults() {
 
 // Clients stay away from the broken machines, as they would behind a load balancer.
 void StoreWorld::OutlastFaults() {
-  if (run_.world.Stream("outlast").Chance(1, 2)) return;
+  if (run_.world.Stream("outlast").Chance(1, 2)) return LoseOneKindOfMessage();
   callers_.RestUntil(Duration::max());
   // Switching access control on needs every node.
   if (administrator_.has_value()) {
@@ -214,6 +215,30 @@ void StoreWorld::OutlastFaults() {
   // The restart ends what their clients have left behind.
   for (const NodeIndex node : minority) run_.nemesis->Crash(node, /*power_off=*/false);
   context_.ports.Avoid({});
+}
+
+// Among other faults, the next change of leader repeats everything and so hides a missing retry.
+void StoreWorld::LoseOneKindOfMessage() {
+  using enum MessageKind;
+  Random random = run_.world.Stream("one kind of message");
+  if (random.Chance(1, 3)) return;
+  Heal();
+  cluster_.Settle();
+  callers_.RestUntil({});
+  const Duration begin = run_.world.now() + milliseconds(300);
+  const Duration end = begin + milliseconds(random.Between(2'000, 5'000));
+  auto kind = random.Pick<MessageKind>({kReadIndexRequest, kReadIndexResponse, kForwardedRead,
+                                        kReadAnswer, kForwardedWrite, kWriteAnswer});
+  // Blocked clients have no deadline, so nobody repeats the read that should have woken them.
+  if (options_.Has(Feature::kCollections) && random.Chance(1, 2)) {
+    callers_.UseOnly("blocked clients", begin);
+    kind = kReadIndexRequest;
+  }
+  cluster_.runner().RunUntil(begin);
+  if (!step_faults_.has_value()) step_faults_.emplace(run_);
+  step_faults_->LoseUntil(end, kind);
+  callers_.RestUntil(Duration::max());
+  cluster_.runner().RunUntil(end);
 }
 
 void StoreWorld::HealAll() {
@@ -235,7 +260,10 @@ void StoreWorld::DemandProgress() {
   callers_.DemandProgress(cluster_.supervisor().core());
   cluster_.Await([this] { return callers_.WhatIsOwed(); });
   if (options_.Has(Feature::kLeases)) UseLeasesAlone();
-  if (administrator_.has_value()) administrator_->MaybeOutlastToken();
+  if (administrator_.has_value()) {
+    administrator_->MaybeOutlastToken();
+    administrator_->MaybeOutlastPassword();
+  }
   if (options_.Has(Feature::kBackups))
     cluster_.Await([this] { return backups_.Follow({}) ? "" : "liveness: no backup succeeds"; });
   cluster_.Await([this] {
@@ -376,7 +404,7 @@ constexpr std::string_view kRareSituations =
     "call.unknown channel.message_missed "
     "blocking.hung_up blocking.timed_out "
     "check.health_tolerates check.operator_answer cluster.faults_outlasted "
-    "cluster.disk_stays_hung "
+    "cluster.disk_stays_hung cluster.one_kind_of_message_lost "
     "cluster.minority_never_healed cluster.process_stays_frozen cluster.size_limit_stays "
     "log.peer_avoided redis.script_in_multi txn.long_chain "
     "cluster.link_stays_broken cluster.membership_changed cluster.settings_changed "
@@ -399,7 +427,7 @@ constexpr std::string_view kRareSituations =
     "txn.range_delete_waited txn.revocation_waited txn.split_between_intents txn.step_delayed "
     "txn.write_waited "
     "users.change_repeated users.change_unknown users.disabled users.enabled users.served "
-    "users.served_in_lease users.token_outlasted "
+    "users.served_in_lease users.token_outlasted users.password_outlasted "
     "watch.change_saved watch.compacted watch.foreign_cursor_refused "
     "watch.lag_checked watch.listing_paged watch.old_cursor watch.over_http watch.range_lapsed "
     "watch.trimmed_by_age watch.trimmed_by_size watch.write_over_expired";

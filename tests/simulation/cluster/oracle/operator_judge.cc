@@ -71,6 +71,12 @@ void OperatorJudge::OnNewest(ShardId shard, const storage::StateReader& state) {
   }
 }
 
+void OperatorJudge::OnRemoved(ShardId shard, ReplicaId replica) {
+  const auto state = shards_.find(shard);
+  if (state != shards_.end() && state->second.configuration.IsMember(replica))
+    record_.Fail("a member of shard " + ToString(shard) + " deletes its replica");
+}
+
 void OperatorJudge::OnMetadata(const storage::StateReader& state) {
   std::vector<kv::Row> rows;
   const auto row = state.NewIterator();

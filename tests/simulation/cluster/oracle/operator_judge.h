@@ -33,6 +33,8 @@ class OperatorJudge {
 
   // Takes a shard's state whenever a replica has applied more than all others.
   void OnNewest(ShardId shard, const storage::StateReader& state);
+  // A node deletes its replica, whose removal must have been committed.
+  void OnRemoved(ShardId shard, ReplicaId replica);
 
   // Each makes the call of the same name, and judges its answer before `done` gets it.
   void ChangeMembership(node::Node& node, ShardId shard, const raft::ConfigurationChange& change,

@@ -120,6 +120,9 @@ SimClientOptions DrawClient(Random& random) {
   client.workload = WorkloadOptions::Draw(random);
   client.workers = static_cast<uint32_t>(random.Between(1, 4));
   client.core = DrawCore(random);
+  // The deadline then passes just after the client has abandoned a slow try.
+  if (Random late(client.workload.timeout.count()); late.Chance(1, 3))
+    client.workload.timeout = 4 * client.core.silence_limit + milliseconds(late.Below(20));
   client.machine.executor = {.post_delay_mean = DrawDelay(random, milliseconds(1)),
                              .timer_delay_mean = DrawDelay(random, milliseconds(5))};
   return client;

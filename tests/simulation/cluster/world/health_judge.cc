@@ -67,6 +67,7 @@ std::map<ShardId, HealthJudge::Group> HealthJudge::Groups() const {
       Group& group = groups[replica.shard];
       if (replica.failed) continue;
       if (authority(replica.raft) > authority(group.newest)) group.newest = replica.raft;
+      if (status.disk.condition == node::DiskCondition::kHung) continue;
       if (is_unfit_ == nullptr || !is_unfit_(node, replica.shard)) group.fit |= 1U << node;
     }
   }

@@ -34,6 +34,14 @@ void MemberChanger::ChangeSomeMembership() {
 void MemberChanger::ChangeSomeDuty() {
   node::Node* const leader = shards_.MetadataLeader();
   if (leader == nullptr) return;
+  // A paused leader does not notice its successor, who takes the next change.
+  if (run_.random.Chance(1, 8)) {
+    SimMachine& machine = run_.host->machine(MachineOf(leader->Status().self.node));
+    return run_.faults.Inject([&](Random&) {
+      if (run_.faults.Begin("pause of the metadata leader"))
+        machine.executor().Stall(run_.world.now() + std::chrono::seconds(4));
+    });
+  }
   const NodeId chosen = NodeOf(static_cast<NodeIndex>(run_.random.Below(run_.options.machines())));
   const auto duty =
       run_.random.Chance(1, 2) ? sharding::NodeDuty::kDrain : sharding::NodeDuty::kLeave;

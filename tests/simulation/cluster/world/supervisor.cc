@@ -13,8 +13,6 @@ using std::chrono::milliseconds;
 
 // The transport waits for ten seconds, and the node for one more.
 constexpr Duration kStallNoticedAfter = std::chrono::seconds(13);
-// The next probe begins within a second, and counts as hung after five.
-constexpr Duration kHangNoticedAfter = std::chrono::seconds(7);
 
 }  // namespace
 
@@ -72,7 +70,7 @@ void Supervisor::HangDisk(NodeIndex node) {
   run_.record.Mark("cluster.disk_stays_hung");
   run_.record.Trace("the disk of node " + std::to_string(node) + " hangs");
   run_.host->machine(node).disk().Hang();
-  noticed_at_ = std::max(noticed_at_, run_.world.now() + kHangNoticedAfter);
+  noticed_at_ = run_.world.now() + kStallNoticedAfter;
 }
 
 }  // namespace flotilla::simulation

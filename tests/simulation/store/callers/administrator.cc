@@ -82,6 +82,35 @@ void Administrator::MaybeOutlastToken() {
   run_.record.Mark("users.token_outlasted");
 }
 
+void Administrator::MaybeOutlastPassword() {
+  const std::string user = "pat";
+  if (checker_.newest().users.contains(user) || !random_.Chance(1, 4)) return;
+  v1::ChangeAccessRequest request = RequestFor(v1::ACCESS_CHANGE_ADD_USER, user);
+  request.add_roles("admin");
+  if (!ChangeAsRoot(request)) return;
+  const auto client = context_.ports.Connect(NewCaller(context_, {})->endpoint, /*resp3=*/false);
+  const auto is_served = [&](const Words& words) {
+    const auto reply = std::make_shared<std::string>();
+    client->Send({words}, [reply](const RedisClient::Replies& replies) { *reply = replies[0]; });
+    cluster_.Await(
+        [reply] { return reply->empty() ? "liveness: a request stays unanswered" : ""; });
+    return !reply->starts_with('-');
+  };
+  if (is_served({"auth", user, request.password()}) && is_served({"get", "pat's key"})) {
+    request.set_password("another password");
+    if (random_.Chance(1, 2)) {
+      request.set_change(v1::ACCESS_CHANGE_SET_PASSWORD);
+      request.clear_roles();
+    } else {
+      ChangeAsRoot(RequestFor(v1::ACCESS_CHANGE_REMOVE_USER, user));
+    }
+    if (ChangeAsRoot(request) && is_served({"get", "pat's key"}))
+      run_.record.Fail("access: a connection is served although its password has changed");
+    run_.record.Mark("users.password_outlasted");
+  }
+  client->Close();
+}
+
 v1::ChangeAccessRequest Administrator::NextChange() {
   const Permissions& now = checker_.newest();
   is_clearing_ = is_clearing_ && !now.users.empty() && run_.safety_phase;
@@ -178,8 +207,16 @@ std::string Administrator::NextCaller() {
   return callers.empty() ? "root" : random_.Pick(callers);
 }
 
-void Administrator::Send(v1::ChangeAccessRequest request) {
-  const std::string caller = NextCaller();
+bool Administrator::ChangeAsRoot(const v1::ChangeAccessRequest& request) {
+  const uint64_t before = acknowledged_;
+  Send(request, "root");
+  cluster_.Await([this] { return pending_ == 0 ? "" : "liveness: the users cannot be changed"; });
+  cluster_.runner().RunUntil(run_.world.now() + checker_.lease());
+  return acknowledged_ > before && !run_.record.failed();
+}
+
+void Administrator::Send(v1::ChangeAccessRequest request, std::string caller) {
+  if (caller.empty()) caller = NextCaller();
   request.set_change_id(checker_.OnChange(caller, request));
   Try(caller, request, 3);
 }

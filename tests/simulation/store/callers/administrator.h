@@ -26,13 +26,18 @@ class Administrator {
   // In some runs, uses one connection before and after its token expires. Among the faults, the
   // next change of the policy makes the node check the token anyway.
   void MaybeOutlastToken();
+  // Likewise before and after its user gets another password.
+  void MaybeOutlastPassword();
 
  private:
   v1::ChangeAccessRequest NextChange();
   v1::ChangeAccessRequest ChangeOfUser(const std::string& user);
   v1::ChangeAccessRequest ChangeOfRole(const std::string& role);
   std::string NextCaller();
-  void Send(v1::ChangeAccessRequest request);
+  // An empty caller stands for NextCaller.
+  void Send(v1::ChangeAccessRequest request, std::string caller = "");
+  // Returns whether the change was acknowledged. All nodes then go by it.
+  bool ChangeAsRoot(const v1::ChangeAccessRequest& request);
   void Try(const std::string& caller, const v1::ChangeAccessRequest& request, int tries_left);
 
   HealingCluster& cluster_;

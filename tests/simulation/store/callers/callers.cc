@@ -93,6 +93,11 @@ void Callers::UseOnly(Feature feature, Duration until) {
   narrow_until_ = until;
 }
 
+void Callers::UseOnly(std::string_view action_name, Duration until) {
+  narrow_mix_ = {&*std::ranges::find(actions_, action_name, &Action::name)};
+  narrow_until_ = until;
+}
+
 // Callers pause until the same moments, so that they meet although most calls are short.
 void Callers::OnDone(Actor& actor, bool is_served) {
   const Duration now = context_.run.world.now();

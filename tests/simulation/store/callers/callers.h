@@ -7,6 +7,7 @@
 #include <deque>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "tests/simulation/store/callers/caller.h"
@@ -24,6 +25,7 @@ class Callers {
   void RestUntil(Duration time) { rest_until_ = time; }
   // Until then, the callers perform only actions of this feature, and pause only after a failure.
   void UseOnly(Feature feature, Duration until);
+  void UseOnly(std::string_view action_name, Duration until);
   // The callers stop once these nodes have served them everything.
   void DemandProgress(const std::vector<NodeIndex>& nodes);
   // Names an action that is still to be served, or says that a request is unanswered.

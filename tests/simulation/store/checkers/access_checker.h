@@ -49,6 +49,7 @@ class AccessChecker {
   // Whether a change that sets limits for the user has been stored.
   bool HasHadLimits(const std::string& user) const;
 
+  Duration lease() const { return lease_; }
   const Permissions& newest() const { return revisions_.back().permissions; }
 
  private:

@@ -11,6 +11,8 @@ void LockDrill::SplitUnderLocks(Feature locking) const {
   step_faults.ProlongLocks(end, random);
   if (locking == Feature::kTransactions) callers.WriteEverySlot();
   callers.UseOnly(locking, end);
+  if (locking == Feature::kTransactions && random.Chance(2, 3))
+    step_faults.HideSplits(end + milliseconds(2'000));
   for (const milliseconds left : {milliseconds(500), milliseconds(300)}) {
     cluster.runner().RunUntil(end - left);
     cluster.splitter().SplitEveryShard();

@@ -3,6 +3,7 @@
 #include <chrono>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <variant>
 
@@ -62,6 +63,22 @@ void StepFaults::ProlongLocks(Duration end, Random& random) {
     const ShardId shard = std::get<node::ForwardedWrite>(item).request.target.shard;
     const bool is_child = shard.value() > run_.options.node.initial_shards;
     return Lasts(end + milliseconds(is_child ? 2'000 : 0));
+  });
+}
+
+void StepFaults::HideSplits(Duration end) {
+  const std::optional<NodeIndex> lagging = run_.host->LeaderOf(ShardId(1));
+  traffic_.Lose([=, this](NodeIndex, NodeIndex to, const node::PeerItem& item) {
+    const MessageKind kind = KindOf(item);
+    return Lasts(end) && to == lagging &&
+           (kind == MessageKind::kAppend || kind == MessageKind::kMetadataUpdate);
+  });
+}
+
+void StepFaults::LoseUntil(Duration end, MessageKind kind) {
+  run_.record.Mark("cluster.one_kind_of_message_lost");
+  traffic_.Lose([=, this](NodeIndex, NodeIndex, const node::PeerItem& item) {
+    return run_.world.now() < end && KindOf(item) == kind;
   });
 }
 

@@ -21,6 +21,11 @@ class StepFaults {
   // Loses the steps that release locks and holds until `end`, and at times those that
   // lead to a decision. The children of splits miss their finishes for longer than their parents.
   void ProlongLocks(Duration end, Random& random);
+  // The leader of the first shard, which is the home of most transactions, gets no entries until
+  // `end`. So it misses the splits of the other shards.
+  void HideSplits(Duration end);
+  // This one also works after the safety phase.
+  void LoseUntil(Duration end, MessageKind kind);
 
  private:
   // Participants ask the home meanwhile. One node gets no entries, so its replicas are stale.
