@@ -19,7 +19,7 @@ MUTANTS = [
     mutant("old_password_works_on_open_connection", "A connection's password is checked once.",
            "server/core/access/auth_context.cc", "tried_hash_ != PasswordHash()",
            "!tried_hash_.has_value()", ("access",), "users"),
-    mutant("restore_cut_ignores_forgotten_txns", "A restore has the end of a commit, not its parts.",
+    mutant("restore_cut_ignores_forgotten_txns", "A restore forgets an unfinished commit.",
            "backup/dependencies.cc", "kv::FinishTxn, kv::ForgetTxns>(bytes)) continue;",
            "kv::FinishTxn>(bytes)) continue;", ("half a transaction",), "backup"),
     mutant("hung_disk_voter_counts_as_up", "Health counts on a voter whose disk hangs.",
