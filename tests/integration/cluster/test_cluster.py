@@ -286,7 +286,13 @@ def test_a_new_node_joins_and_replaces_a_dead_one(make_cluster, tmp_path):
     join = "--join=" + ",".join(cluster.nodes[0].join)
     newcomer = make_cluster(1, [join, "--initial-nodes=3", "--node-id=4", *ONE_SHARD],
                             tmp_path / "fourth").nodes[0].start()
-    wait_until(lambda: newcomer.has_logged("cluster_joined"), "it joined")
+
+    def knows_it(node):
+        return any(line["event"] == "peer_connected" and line["peer"] == 4
+                   for line in node.log_events())
+
+    # It has joined once one node has answered, but the leader must know it too.
+    wait_until(lambda: all(map(knows_it, cluster.nodes)), "all nodes know it")
 
     victim = cluster.followers()[0]
     victim.kill()
