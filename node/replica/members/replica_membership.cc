@@ -230,8 +230,6 @@ std::optional<MembershipAnswer> ReplicaMembership::Of(const raft::Member& member
   return removed ? std::optional(answer) : std::nullopt;
 }
 
-// A snapshot may be older than the change that added this replica. Its configuration lacks the id
-// as well, and next_replica_id tells the two cases apart.
 bool ReplicaMembership::CanSpare(const raft::Member& member, LogIndex index) const {
   if (!shared_.IsLeader() || !context_.RepairsInPlace()) return false;
   const raft::RaftStatus status = shared_.core.Status();
@@ -254,6 +252,8 @@ bool ReplicaMembership::MayHaveLastRowsOfChild(const raft::Member& member) const
   });
 }
 
+// A snapshot may be older than the change that added this replica. Its configuration lacks the id
+// as well, and next_replica_id tells the two cases apart.
 bool ReplicaMembership::IsRemoved() const {
   const raft::Configuration& active = shared_.core.configuration();
   return active == shared_.applied.configuration && !active.IsMember(shared_.self.replica) &&
