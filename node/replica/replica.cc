@@ -354,10 +354,12 @@ void Replica::CarryOut(raft::Outputs outputs) {
   for (const raft::FetchRequest& fetch : outputs.fetches) Fetch(fetch);
   if (shared_.IsDamaged()) return;
   for (const raft::SnapshotRequest& request : outputs.snapshots) {
-    // The core asks again after the next heartbeat.
-    membership_.MayHaveLastRowsOfChild(request.to)
-        ? shared_.core.SnapshotFinished(request.to, request.term, /*ok=*/false, LogIndex())
-        : sender_.Start(request);
+    if (membership_.MayHaveLastRowsOfChild(request.to)) {
+      // The core asks again after the next heartbeat.
+      shared_.core.SnapshotFinished(request.to, request.term, /*ok=*/false, LogIndex());
+    } else {
+      sender_.Start(request);
+    }
   }
 }
 

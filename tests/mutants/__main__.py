@@ -42,7 +42,7 @@ def run(command, seconds):
     """Exit code, output and errors; an exit code of None: it did not end in time."""
     # With a bug, what is said may be no text.
     with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True,
-                          errors="replace", start_new_session=True) as process:
+                          errors="replace", process_group=0) as process:
         RUNNING.add(process)
         try:
             output, errors = process.communicate(timeout=seconds)

@@ -90,6 +90,12 @@ void SimNetwork::Block(NodeIndex from, NodeIndex to, bool blocked) {
   At(from, to).blocked = blocked;
 }
 
+void SimNetwork::Isolate(NodeIndex node, NodeIndex peers, bool blocked) {
+  for (NodeIndex peer = 0; peer < peers; ++peer) {
+    if (peer != node) At(node, peer).blocked = At(peer, node).blocked = blocked;
+  }
+}
+
 bool SimNetwork::AnyBlocked() const {
   return std::any_of(links_.begin(), links_.end(), [](const Link& link) { return link.blocked; });
 }

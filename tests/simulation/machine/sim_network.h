@@ -100,6 +100,8 @@ class SimNetwork {
 
   // One direction of one link: messages vanish silently, those in flight too.
   void Block(NodeIndex from, NodeIndex to, bool blocked);
+  // Both directions between `node` and each of the first `peers` machines.
+  void Isolate(NodeIndex node, NodeIndex peers, bool blocked);
   bool blocked(NodeIndex from, NodeIndex to) const { return At(from, to).blocked; }
   bool AnyBlocked() const;
   void UnblockAll();

@@ -26,11 +26,7 @@ LaggingLeaders::LaggingLeaders(ClusterRun& run, Callers& callers) : run_(run), c
 
 void LaggingLeaders::SetCut(NodeIndex node, bool is_cut) {
   has_cut_ = is_cut;
-  for (NodeIndex peer = 0; peer < run_.host->size() && run_.safety_phase; ++peer) {
-    if (peer == node) continue;
-    run_.network.Block(peer, node, is_cut);
-    run_.network.Block(node, peer, is_cut);
-  }
+  if (run_.safety_phase) run_.network.Isolate(node, run_.host->size(), is_cut);
 }
 
 void LaggingLeaders::OnLogged(NodeIndex node, std::string_view event) {
