@@ -49,7 +49,9 @@ class LevelDBRowIterator : public RowIterator {
   void Seek(std::string_view key) override { SeekWithin(key, {}); }
   void SeekWithin(std::string_view from, std::string_view to) override {
     walk_.upper_bound = to;
-    // The first key after the engine's own row.
+    // A scrub must also read the blocks that hold only the engine's own row.
+    if (from == kAppliedKey && walk_.bypasses_cache) it_->SeekToFirst();
+    // The first key after that row.
     static constexpr std::string_view kFirstKey("\0", 1);
     it_->Seek(ToSlice(from == kAppliedKey ? kFirstKey : from));
     Arrived();

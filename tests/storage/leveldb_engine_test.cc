@@ -159,6 +159,18 @@ TEST_F(LevelDBEngineTest, AFlippedBitInATableIsDataLossOrHarmlessNeverSilent) {
   EXPECT_TRUE(CheckLevelDBTable(disk_, table).ok());
 }
 
+TEST_F(LevelDBEngineTest, AnUncachedWalkReadsATableThatHasOnlyTheEnginesOwnRow) {
+  auto engine = Open();
+  ASSERT_TRUE(engine->Write({}, LogIndex(1)).ok());
+  ASSERT_TRUE(engine->Flush().ok());
+  const std::string table = Tables().front();
+  WriteAndFlush(*engine, 2, "v");
+  ASSERT_TRUE(disk_.FlipBit(table, 12, 0).ok());
+  const auto rows = engine->NewUncachedIterator();
+  rows->Seek("");
+  EXPECT_TRUE(absl::IsDataLoss(rows->status())) << rows->status();
+}
+
 TEST_F(LevelDBEngineTest, DamageThatACompactionMeetsStopsTheEngine) {
   auto engine = Open();
   // Overlapping tables in level 0, until LevelDB would merge them.
