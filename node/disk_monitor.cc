@@ -62,11 +62,11 @@ void DiskMonitor::CheckSpaceWhenDue() {
 void DiskMonitor::CheckSpace() {
   if (std::exchange(is_checking_space_, true)) return;
   const SpaceNeeds needs = Needs();
+  const uint64_t extra_bytes = context_.space.ExtraReserve(needs, env_.clock.Now());
   auto reading = std::make_shared<absl::StatusOr<SpaceReading>>();
   sequence_->Run(
-      [&disk = env_.disk, path = context_.options.data_dir, reading,
-       extra_bytes = context_.space.ExtraReserve(needs, env_.clock.Now()),
-       inodes = DiskSpace::InodeReserve(needs)] {
+      [&disk = env_.disk, path = context_.options.data_dir, reading, extra_bytes,
+       inodes = context_.space.InodeReserve(needs)] {
         disk.ResizeReserve(extra_bytes, inodes);
         *reading = ReadSpace(disk, path);
       },

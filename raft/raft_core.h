@@ -306,6 +306,8 @@ class RaftCore {
   LogIndex commit() const;
   LogIndex applied() const;
   LogIndex last_index() const;
+  // The size of the entries after applied(), committed or not.
+  uint64_t BytesToApply() const;
   // The term of the entry at `index`, none when it is not in [first_index - 1, last_index].
   std::optional<Term> TermAt(LogIndex index) const;
   // The active configuration: the last one in the log, committed or not.

@@ -20,6 +20,12 @@ FLOTILLA_LIMIT(uint64_t, kFewTombstoneBytes, 1 << 20, 256);
 FLOTILLA_LIMIT(uint64_t, kPartsToCompact, 16, 8);
 FLOTILLA_LIMIT(uint64_t, kPartsToWait, 8, 2);
 
+// Compactions write tables of about this size.
+FLOTILLA_LIMIT(uint64_t, kBytesPerTable, 4 << 20, 64 << 10);
+
+// A replica flushes up to four tables before it compacts them.
+uint64_t UsualInodeReserve(const SpaceNeeds& needs) { return 32 + 4 * needs.replicas; }
+
 // A table also has an index and a filter.
 uint64_t BytesToFlush(const SpaceNeeds& needs) {
   return needs.unflushed_bytes + needs.unflushed_bytes / 4;
@@ -41,8 +47,9 @@ uint64_t DiskSpace::ExtraReserve(const SpaceNeeds& needs, MonoTime now) {
   return std::max(peak_bytes_, earlier_peak_bytes_);
 }
 
-// A replica flushes up to four tables before it compacts them.
-uint64_t DiskSpace::InodeReserve(const SpaceNeeds& needs) { return 32 + 4 * needs.replicas; }
+uint64_t DiskSpace::InodeReserve(const SpaceNeeds& needs) const {
+  return UsualInodeReserve(needs) + std::max(peak_bytes_, earlier_peak_bytes_) / kBytesPerTable;
+}
 
 void DiskSpace::OnChecked(const SpaceReading& reading, const SpaceNeeds& needs) {
   is_check_requested_ = false;
@@ -54,11 +61,18 @@ void DiskSpace::OnChecked(const SpaceReading& reading, const SpaceNeeds& needs) 
   // The log frees nothing until the memtables are flushed. And an enlarged reserve is meant for
   // pending work, so new writes must not count on it.
   const uint64_t needed =
+      needs.queued_bytes +
       std::max(limits().writes + Beyond(needs.unflushed_bytes, limits().UncountedMemtables()),
                reading.reserved_bytes + limits().ResumeMargin());
   const uint64_t needed_to_resume = needed + limits().ResumeMargin();
-  const uint64_t inodes = InodeReserve(needs);
-  lacks_inodes_ = reading.free_inodes < (lacks_inodes_ ? 2 * inodes : inodes + inodes / 2);
+  const uint64_t margin = UsualInodeReserve(needs) / 2;
+  lacks_inodes_ = reading.free_inodes < InodeReserve(needs) + (lacks_inodes_ ? 2 * margin : margin);
+  usable_bytes_ = free_bytes_;
+  // The log leaves most of the last inodes to flushes and compactions.
+  if (lacks_inodes_) {
+    const uint64_t segments = std::min(Beyond(reading.free_inodes, margin), margin) / 2;
+    usable_bytes_ = std::min(free_bytes_, segments * options_.log.segment_bytes);
+  }
   is_low_ = lacks_inodes_ || free_bytes_ < (is_low_ ? needed_to_resume : needed);
   // New replicas bring writes. The log then keeps two segments even on a full disk, and gives each
   // at most an eighth of the free space.
@@ -71,7 +85,7 @@ void DiskSpace::OnChecked(const SpaceReading& reading, const SpaceNeeds& needs) 
       std::min(Beyond(spare, needs.queued_bytes), 2 * limits().ResumeMargin()), kLeastBacklogBytes);
   // Most of what the flushes leave stays free for compactions. If they leave nothing, a few deletes
   // still pass, because the flush leaves out the rows that they delete.
-  const uint64_t room = Beyond(free_bytes_, limits().tables);
+  const uint64_t room = Beyond(usable_bytes_, limits().tables);
   backlog_limit_ =
       std::max({Beyond(room, BytesToFlush(needs)) / 4, room / 16, uint64_t{kLeastBacklogBytes}});
 }
@@ -90,7 +104,7 @@ std::optional<uint64_t> DiskSpace::TightRoom() const {
 
 // A check misses what the engines have yet to flush, so this hands out only a part of the room.
 void DiskSpace::RenewRoomToRewrite() {
-  room_to_rewrite_ = Beyond(free_bytes_, limits().rewrites) / 8;
+  room_to_rewrite_ = Beyond(usable_bytes_, limits().rewrites) / 8;
   rewritten_bytes_ = 0;
 }
 

@@ -15,8 +15,8 @@ namespace flotilla::node {
 // What the replicas must write before they can free any space.
 struct SpaceNeeds {
   size_t replicas = 0;
-  uint64_t queued_bytes = 0;  // for the log
-  uint64_t unflushed_bytes = 0;
+  uint64_t queued_bytes = 0;         // for the log
+  uint64_t unflushed_bytes = 0;      // in memtables, and in entries that are yet to be applied
   uint64_t largest_table_bytes = 0;  // or memtable
   // The halves of a split share their tables, which are freed only when both have rewritten them.
   uint64_t shared_bytes = 0;
@@ -34,9 +34,9 @@ class DiskSpace {
   // The options outlive this.
   DiskSpace(const NodeOptions& options, MonoTime now) : options_(options), period_began_(now) {}
 
-  // The arguments for Disk::ResizeReserve.
+  // The arguments for Disk::ResizeReserve. The second follows the last result of the first.
   uint64_t ExtraReserve(const SpaceNeeds& needs, MonoTime now);
-  static uint64_t InodeReserve(const SpaceNeeds& needs);
+  uint64_t InodeReserve(const SpaceNeeds& needs) const;
 
   void OnChecked(const SpaceReading& reading, const SpaceNeeds& needs);
   // The needs have grown suddenly.
@@ -77,6 +77,8 @@ class DiskSpace {
 
   const NodeOptions& options_;
   uint64_t free_bytes_ = 0;
+  // The part of them that the log can use, whose segments each take an inode.
+  uint64_t usable_bytes_ = 0;
   size_t replicas_ = 1;
   bool was_checked_ = false;
   bool is_low_ = false;

@@ -69,6 +69,9 @@ Member RaftCore::leader() const { return impl_->leader(); }
 LogIndex RaftCore::commit() const { return impl_->state().log().commit(); }
 LogIndex RaftCore::applied() const { return impl_->state().log().applied(); }
 LogIndex RaftCore::last_index() const { return impl_->state().log().last_index(); }
+uint64_t RaftCore::BytesToApply() const {
+  return impl_->state().log().BytesBetween(applied(), last_index());
+}
 std::optional<Term> RaftCore::TermAt(LogIndex index) const {
   return impl_->state().log().TermAt(index);
 }

@@ -321,6 +321,7 @@ flotilla_library(simulation_all
     rollback/rollback_world.cc
     scrub/row_damage.cc
     scrub/scrub_world.cc
+    space/space_plan.cc
     space/space_world.cc
     upgrade/newer_requests.cc
     upgrade/released_formats.cc
@@ -336,6 +337,7 @@ flotilla_library(simulation_all
     rollback/rollback_world.h
     scrub/row_damage.h
     scrub/scrub_world.h
+    space/space_plan.h
     space/space_world.h
     upgrade/newer_requests.h
     upgrade/released_formats.h

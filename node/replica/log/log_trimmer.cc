@@ -125,6 +125,7 @@ LogIndex LogTrimmer::SpareableOnLowDisk() {
 void LogTrimmer::AddNeeds(SpaceNeeds& needs) const {
   const storage::EngineStats& stats = shared_.engine_stats;
   needs.unflushed_bytes += UnflushedBytes();
+  if (shared_.phase.is_running()) needs.unflushed_bytes += shared_.core.BytesToApply();
   needs.largest_table_bytes =
       std::max({needs.largest_table_bytes, stats.largest_table_bytes, UnflushedBytes()});
   if (shares_tables_ || shared_.applied.sweep_from.has_value()) {

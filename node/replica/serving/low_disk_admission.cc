@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <span>
 #include <string>
+#include <utility>
 #include <variant>
 
 #include "kv/redis/rewritten_bytes.h"
@@ -115,6 +116,12 @@ std::optional<Error> LowDiskAdmission::Refuse(kv::LazyCommand& command) const {
         "deleted keys; deletes resume when it ends");
   }
   return std::nullopt;
+}
+
+bool LowDiskAdmission::HasJustFilled() {
+  const bool is_full =
+      shared_.IsLeader() && IsInForce() && (context_.space.is_low() || LacksMajorityWithSpace());
+  return !std::exchange(was_full_, is_full) && is_full;
 }
 
 // Such a write would commit only out of a follower's reserve, which deletes need.

@@ -28,6 +28,8 @@ class LowDiskAdmission {
   // Whether a leader must pass its writes through Refuse and Admit.
   bool IsInForce() const;
   std::optional<Error> Refuse(kv::LazyCommand& command) const;
+  // Whether a leader has begun to refuse writes that need space since the last call.
+  bool HasJustFilled();
   // Answers the write or queues it, perhaps later.
   void Admit(PendingWrite write, kv::LazyCommand& command);
   // Returns the refusal if there is no room to write so many stored bytes again.
@@ -44,6 +46,7 @@ class LowDiskAdmission {
   ReplicaContext& context_ = shared_.context;
   const Queue queue_;
   const Read read_;
+  bool was_full_ = false;
 };
 
 }  // namespace flotilla::node

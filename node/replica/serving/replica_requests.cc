@@ -88,6 +88,26 @@ void ReplicaRequests::AdmitAfterElection() {
   }
 }
 
+// The writes that were queued before the disk filled could use up the reserve.
+void ReplicaRequests::RefuseWaitingOnFullDisk() {
+  std::vector<std::pair<PendingWrite, Error>> refused;
+  for (PendingWrite& write : writes_.pending().TakeWaiting()) {
+    kv::LazyCommand command(View(write.request.command));
+    std::optional<Error> refusal;
+    if (command.handling().queue == kv::LeaderQueue::kNone && command.NeedsSpace())
+      refusal = low_disk_.Refuse(command);
+    if (refusal.has_value()) {
+      refused.emplace_back(std::move(write), *std::move(refusal));
+    } else {
+      writes_.Add(std::move(write));
+    }
+  }
+  // An answer may bring the next request, which must queue behind the others.
+  for (auto& [write, error] : refused) {
+    if (!write.answered()) write.Answer({.error = std::move(error), .result = {}});
+  }
+}
+
 void ReplicaRequests::Queue(PendingWrite write, kv::LazyCommand& command) {
   const kv::LeaderQueue queue = command.handling().queue;
   // A follower only forwards the write.
@@ -132,6 +152,7 @@ void ReplicaRequests::Read(PendingRead read) {
 
 void ReplicaRequests::ProposeOrForwardWrites() {
   if (shared_.IsLeader() && std::exchange(has_queued_as_follower_, false)) AdmitAfterElection();
+  if (low_disk_.HasJustFilled()) RefuseWaitingOnFullDisk();
   txns_.Turn(writes_.pending().has_waiting());
   writes_.ProposeOrForward();
 }

@@ -61,6 +61,7 @@ class ReplicaRequests {
  private:
   std::optional<Error> Refuse(const RequestContext& context, const Target& target) const;
   void AdmitAfterElection();
+  void RefuseWaitingOnFullDisk();
   void Queue(PendingWrite write, kv::LazyCommand& command);
   TxnContext MakeTxnContext();
   void CountServed(LoadMeter::SlotOf slot_of);

@@ -41,6 +41,14 @@ TEST_F(DiskSpaceTest, WritesDoNotCountOnAnEnlargedReserve) {
   EXPECT_TRUE(space_.is_low());
 }
 
+TEST_F(DiskSpaceTest, TheQueueOfTheLogCountsAsUsedSpace) {
+  const SpaceReading reading{.free_bytes = limits_.writes + kMiB};
+  space_.OnChecked(reading, {});
+  EXPECT_FALSE(space_.is_low());
+  space_.OnChecked(reading, {.queued_bytes = 2 * kMiB});
+  EXPECT_TRUE(space_.is_low());
+}
+
 TEST_F(DiskSpaceTest, DeletesLeaveRoomForTheirFlushAndAStuckReplicaStopsNoOther) {
   LeaveOnlyTheReserve();
   uint64_t taken = 0;

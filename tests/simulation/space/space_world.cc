@@ -13,98 +13,18 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "kv/metadata/metadata.h"
-#include "storage/leveldb/leveldb_engine.h"
 #include "tests/simulation/cluster/cluster_host.h"
 #include "tests/simulation/faults/shrunk_limits.h"
+#include "tests/simulation/space/space_plan.h"
 
 namespace flotilla::simulation {
 
 namespace {
 
-// One byte stands for so many.
-constexpr int64_t kSpaceScale = 32;
-constexpr uint64_t kScaledMiB = (1 << 20) / kSpaceScale;
-constexpr NodeIndex kFilledNodes = 3;
-
-struct SpacePlan {
-  enum class Fault { kClientsFill, kProgramFills, kProgramTakesInodes, kReadOnly, kNodeReturns };
-
-  explicit SpacePlan(Random& random);
-  std::string ToString() const;
-
-  Fault fault;
-  uint64_t min_free_bytes;
-  uint64_t data_bytes;
-  size_t row_bytes;
-  size_t key_bytes;  // the size of a tombstone
-  bool has_scattered_keys;
-  bool rests;  // between the load and the fault, so that the memtables are empty
-  bool splits;
-  bool moves;
-  bool spares_one_disk;
-  bool keeps_filling;  // until the last delete
-  bool restarts;
-  bool changes_leaders;  // during the deletes
-  size_t window;         // of requests in flight
-};
-
-SpacePlan::SpacePlan(Random& random)
-    : fault(random.Pick<Fault>({Fault::kClientsFill, Fault::kClientsFill, Fault::kProgramFills,
-                                Fault::kProgramFills, Fault::kProgramFills, Fault::kProgramFills,
-                                Fault::kProgramFills, Fault::kProgramFills,
-                                Fault::kProgramTakesInodes, Fault::kReadOnly, Fault::kNodeReturns,
-                                Fault::kNodeReturns})),
-      min_free_bytes(random.Pick<uint64_t>({32, 32, 48}) * kScaledMiB),
-      data_bytes(min_free_bytes * random.Between(3, 4)),
-      row_bytes(random.Between(800, 1'600)),
-      key_bytes(random.Chance(1, 4) ? 16 : row_bytes * random.Between(20, 95) / 100),
-      has_scattered_keys(random.Chance(1, 2)),
-      rests(random.Chance(1, 2)),
-      splits(random.Chance(1, 2)),
-      moves((fault == Fault::kProgramFills || fault == Fault::kNodeReturns) && random.Chance(1, 3)),
-      spares_one_disk(random.Chance(1, 5)),
-      keeps_filling(random.Chance(1, 5)),
-      restarts(random.Chance(1, 4)),
-      changes_leaders(random.Chance(1, 3)),
-      window(size_t{16} << random.Below(6)) {}
-
-std::string SpacePlan::ToString() const {
-  return absl::StrFormat(
-      "fault %d, min_free %d, data %d, row %d, key %d, scattered %d, rests %d, splits %d, "
-      "moves %d, spares one %d, keeps filling %d, restarts %d, changes leaders %d, window %d",
-      static_cast<int>(fault), min_free_bytes, data_bytes, row_bytes, key_bytes, has_scattered_keys,
-      rests, splits, moves, spares_one_disk, keeps_filling, restarts, changes_leaders, window);
-}
-
-node::NodeOptions DrawScaledNode(const SpacePlan& plan, Random& random) {
-  node::NodeOptions node;
-  node.initial_shards = random.Pick<uint32_t>({1, 2, 2, 4, 8});
-  node.replicas = kFilledNodes;
-  node.log.segment_bytes = random.Chance(1, 2) ? 4 * kScaledMiB : plan.min_free_bytes / 2;
-  node.log.budget_bytes = random.Pick<uint64_t>({16, 1024}) * kScaledMiB;
-  node.LimitSpace(node::SpaceLimits(plan.min_free_bytes, node.log.segment_bytes));
-  node.memtable_budget_bytes = random.Pick<uint64_t>({24, 384}) * kScaledMiB;
-  if (plan.fault == SpacePlan::Fault::kNodeReturns) node.compact_log_entries = 1;
-  node.snapshot_max_sends = random.Between(1, 2);
-  node.snapshot_bytes_per_second = random.Pick<uint64_t>({8, 128}) * kScaledMiB;
-  for (auto* const bytes :
-       {&node.flush_log_bytes, &node.rest_flush_bytes, &node.reclaim_slack_bytes,
-        &node.max_entry_bytes, &node.gather_bytes, &node.child_draft_bytes,
-        &node.snapshot_chunk_bytes, &node.log.max_batch_bytes, &node.raft.max_message_bytes,
-        &node.raft.max_inflight_bytes_per_peer, &node.raft.max_apply_batch_bytes}) {
-    *bytes /= kSpaceScale;
-  }
-  return node;
-}
-
-storage::LevelDBOptions ScaledEngine(const node::NodeOptions& node) {
-  return {.write_buffer_bytes = node.memtable_budget_bytes,
-          .table_bytes = 4 * kScaledMiB,
-          .block_cache_bytes = 1 << 20,
-          .manifest_bytes_max = 2 * kScaledMiB,
-          .reserved_disk_bytes = node.space.engines,
-          .disk_bytes_for_others = node.space.tables,
-          .compaction_room_bytes = node.space.compactions};
+bool HasCaughtUp(const node::NodeStatus& node) {
+  return std::ranges::none_of(node.replicas, [](const node::ReplicaStatus& replica) {
+    return replica.failed || replica.is_behind;
+  });
 }
 
 class SpaceWorld {
@@ -341,8 +261,15 @@ void SpaceWorld::ReturnWithLittleRoom() {
     world_.RunFor(std::chrono::seconds(20));
     host_.Start(0);
   }
-  AwaitWell();
+  Await("a node stays behind", [&] { return CountNodes(HasCaughtUp) == host_.size(); });
   // A copy may leave less room than its largest table needs (docs/reference/storage.md).
+  uint64_t largest = 0;
+  uint64_t room = disk.UnusedBytes();
+  for (const std::string& path : disk.FilesBelow("/data")) {
+    if (path.ends_with(".ldb")) largest = std::max<uint64_t>(largest, disk.Peek(path).size());
+    if (path.ends_with("/RESERVE")) room += disk.Peek(path).size();
+  }
+  if (largest + node_.space.tables < room) AwaitWell();
   disk.SetCapacity(UINT64_MAX);
 }
 
@@ -362,11 +289,8 @@ void SpaceWorld::DeleteHalf() {
 // The next leaders find their followers' room used up by entries that are not committed.
 void SpaceWorld::CutAllLinksSoon(int times) {
   const auto block = [this](bool is_blocked) {
-    for (NodeIndex from = 0; from < kFilledNodes; ++from) {
-      for (NodeIndex to = 0; to < kFilledNodes; ++to) {
-        if (from != to) network_.Block(from, to, is_blocked);
-      }
-    }
+    for (NodeIndex node = 0; node < kFilledNodes; ++node)
+      network_.Isolate(node, kFilledNodes, is_blocked);
   };
   const Duration delay = random_.Exponential(std::chrono::milliseconds(times == 3 ? 5 : 1'000));
   world_.After(delay, EventKind::kWorld, kWorldNode, [block] { block(true); });
@@ -395,10 +319,7 @@ void SpaceWorld::CheckRecovery() {
 
 void SpaceWorld::AwaitWell() {
   const auto is_well = [](const node::NodeStatus& node) {
-    return !node.log.disk_full && node.disk.write_error.empty() &&
-           std::ranges::none_of(node.replicas, [](const node::ReplicaStatus& replica) {
-             return replica.failed || replica.is_behind;
-           });
+    return !node.log.disk_full && node.disk.write_error.empty() && HasCaughtUp(node);
   };
   Await("a node stays full or behind", [&] { return CountNodes(is_well) == host_.size(); });
 }
