@@ -161,7 +161,7 @@ MUTANTS = [
            "if (survivors.CanElect(shard) || !nodes.empty()) continue;", NEEDLESS),
     damage("recovery_lets_damaged_replicas_vote", "They elect a leader beside the revived replica.",
            "node/recovery/offline_recovery.cc", "marks[id] = storage::SuspectRecord();", "",
-           WRONG_ROWS),
+           ("election safety",)),
     damage("salvage_shows_older_levels", "A replaced row comes back from beneath a damaged block.",
            SALVAGE, "if (cursor.unknown().Contains(key_)) return true;", "", WRONG_ROWS),
     damage("salvage_overlooks_damaged_block", "The rows of a damaged block count as absent.",

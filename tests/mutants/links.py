@@ -31,7 +31,7 @@ MUTANTS = [
            "node/peer/relaying_transport.cc",
            "links_.IsStalled(peer) ? PeerChannel::kBulk : PeerChannel::kUrgent);",
            "PeerChannel::kUrgent);",
-           expected=STAYS + ("health",)),
+           expected=STAYS, world="repair"),
     mutant("snapshots_for_an_avoided_peer",
            "A leader makes checkpoints without end for a follower that cannot receive them.",
            "node/replica/snapshots/snapshot_sender.cc",

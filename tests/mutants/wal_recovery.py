@@ -60,7 +60,7 @@ MUTANTS = [
                    "  if (group.suspect) {\n",
                    "  if (group.suspect && group.entries.size() > 1'000'000) {\n"),
         ),
-        expected=("persistence", "leader completeness", "votes twice in term")),
+        expected=("commit_ <= last_index()",), worlds=("backup",)),
     Mutant(
         name="hard_state_older_than_entries",
         wrong="At a restart a vote that was written together with entries is forgotten.",

@@ -203,9 +203,11 @@ void FaultyCluster::LoseAllBut(const std::vector<NodeIndex>& survivors) {
   nodes_ = survivors;
 }
 
-void FaultyCluster::StartSurvivors() {
+void FaultyCluster::StartSurvivors(std::optional<NodeIndex> except) {
   is_down_ = false;
-  for (const NodeIndex node : nodes_) supervisor_.StartSoon(node);
+  for (const NodeIndex node : nodes_) {
+    if (node != except) supervisor_.StartSoon(node);
+  }
 }
 
 void FaultyCluster::ExpectRefusal(NodeIndex node, const std::string& otherwise) {

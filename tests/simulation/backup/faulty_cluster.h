@@ -44,7 +44,7 @@ class FaultyCluster final : public BlockingCluster {
   bool is_down() const override { return is_down_ || failed(); }
   // Ends all processes at once. Only the survivors' machines may start again.
   void LoseAllBut(const std::vector<NodeIndex>& survivors);
-  void StartSurvivors();
+  void StartSurvivors(std::optional<NodeIndex> except = std::nullopt);
   void HandOverSomeShard() { member_changer_.OneTransfer(); }
   // Starts a node that must stop itself, and fails the run with `otherwise` if it does not.
   void ExpectRefusal(NodeIndex node, const std::string& otherwise);

@@ -44,6 +44,7 @@ class RecoveryDrill {
     }
     if (!cluster_.failed()) CheckNothingIsLostOf(intact);
     if (cluster_.failed()) return false;
+    if (damage == RecoveryDamage::kAllReplicas && random_.Chance(1, 4)) StartAllButOne();
     cluster_.StartSurvivors();
     CheckServedKeys(cluster_, ledger, [this](const std::string& key) { return BoundsOf(key); });
     AwaitCleanUp();
@@ -141,6 +142,18 @@ class RecoveryDrill {
         }
         record.Fail("needless loss: every row of shard " + ToString(id) + " is intact somewhere");
       }
+    }
+  }
+
+  // The former members of a revived shard must not elect a leader of their own meanwhile.
+  void StartAllButOne() {
+    const node::ShardPlan& shard = random_.Pick(plan_->shards);
+    if (shard.fate == node::ShardPlan::Fate::kKept) return;
+    cluster_.StartSurvivors(/*except=*/MachineOf(shard.node));
+    for (int step = 0; step < 200; ++step) {
+      cluster_.RunFor(std::chrono::milliseconds(20));
+      if (cluster_.run().host->LeaderOf(shard.descriptor.shard).has_value())
+        return cluster_.record().Fail("election safety: a former member leads a revived shard");
     }
   }
 

@@ -10,7 +10,6 @@
 #include "base/check.h"
 #include "kv/applied_state.h"
 #include "kv/rows/rows.h"
-#include "node/recovery/assembled_rows.h"
 #include "node/recovery/joined_log.h"
 #include "node/recovery/stopped_dir.h"
 #include "storage/leveldb/damaged_table.h"
@@ -38,10 +37,11 @@ struct SoundReplica {
   }
 };
 
-storage::KeyRanges ColdRows() {
-  return {kv::DataRowKey(0, WriteLedger::kColdPrefix),
-          kv::DataRowKey(0, std::string(WriteLedger::kColdPrefix) + '\xff')};
+storage::KeyRanges RowsWithPrefix(std::string_view prefix) {
+  return {kv::DataRowKey(0, prefix), kv::DataRowKey(0, std::string(prefix) + '\xff')};
 }
+
+storage::KeyRanges ColdRows() { return RowsWithPrefix(WriteLedger::kColdPrefix); }
 
 SoundReplica Inspect(SimDisk& disk, node::StoppedDir& dir, const storage::RecoveredGroup& group) {
   const std::string path = dir.data().GenerationPath(group.group, group.generation);
@@ -135,8 +135,8 @@ void DamageNoRow(const SoundReplica& replica, Random& random) {
   FlipBitBetween(replica, replica.PathOf(number), end - 8, end, random);
 }
 
-// Damages a block that has only cold keys, and none of `taken`.
-bool DamageColdBlock(const SoundReplica& replica, storage::KeyRanges& taken, Random& random) {
+// Damages a block that has only rows of `allowed`, and takes them out of it.
+bool DamageBlock(const SoundReplica& replica, storage::KeyRanges& allowed, Random& random) {
   for (int attempt = 0; attempt < 30; ++attempt) {
     const auto& [number, listed] = AnyTable(replica, random);
     const std::string path = replica.PathOf(number);
@@ -144,9 +144,9 @@ bool DamageColdBlock(const SoundReplica& replica, storage::KeyRanges& taken, Ran
     FlipBitBetween(replica, path, 0, SIZE_MAX, random);
     const storage::KeyRanges hidden = storage::ExamineTable(*replica.disk, path, listed)->unknown;
     storage::KeyRanges others = hidden;
-    others.Remove(ColdRows());
-    if (!hidden.empty() && others.empty() && !node::Overlap(hidden, taken)) {
-      taken.Add(hidden);
+    others.Remove(allowed);
+    if (!hidden.empty() && others.empty()) {
+      allowed.Remove(hidden);
       return true;
     }
     Replace(replica, path, sound);
@@ -167,11 +167,21 @@ bool DamageShard(const std::vector<SoundReplica>& replicas, Random& random, RunR
     return connects(replica) && replica.cold_rows == best.cold_rows;
   };
   if (replicas.size() > 1 && std::ranges::all_of(replicas, agrees) && random.Chance(1, 2)) {
-    storage::KeyRanges taken;
+    storage::KeyRanges cold = ColdRows();
     size_t damaged = 0;
-    for (const SoundReplica& replica : replicas) damaged += DamageColdBlock(replica, taken, random);
+    for (const SoundReplica& replica : replicas) damaged += DamageBlock(replica, cold, random);
     if (damaged == replicas.size()) record.Mark("recovery.all_damaged_apart");
     if (damaged > 0) return true;
+  }
+  // The replay of the log then needs rows that it cannot read, such as those of counters.
+  if (random.Chance(1, 5)) {
+    size_t damaged = 0;
+    for (const SoundReplica& replica : replicas) {
+      storage::KeyRanges hot = RowsWithPrefix("");
+      hot.Remove(ColdRows());
+      while (DamageBlock(replica, hot, random)) ++damaged;
+    }
+    if (damaged > 0) return false;
   }
   const SoundReplica& spared = replicas[random.Below(replicas.size())];
   const bool is_spared = connects(spared) && random.Chance(1, 2);

@@ -67,12 +67,13 @@ class RepairWorld {
   void DamageTables();
   void DamageLogs();
   void FailReadsForAWhile();
+  void StallAppendsOfLeader();
   void CutPower();
-  void Isolate(NodeIndex node, bool is_isolated);
   void RunFor(Duration time) { cluster_.runner().RunUntil(run_.world.now() + time); }
   void KeepWriting();
   void Put();
-  void Move();
+  void Move(ShardId shard);
+  void FinishMovesToSparedMachine();
   void OnLogged(NodeIndex node, std::string_view event);
 
   // Returns false if the damage is more than the cluster can repair.
@@ -99,7 +100,8 @@ RunResult RepairWorld::Run() {
   cluster_.Form(run_.options.machines());
   is_writing_ = true;
   KeepWriting();
-  if (run_.random.Chance(1, 2)) cluster_.Repeat(seconds(1), [this] { Move(); });
+  if (run_.random.Chance(1, 2))
+    cluster_.Repeat(seconds(1), [this] { Move(run_.random.Pick(cluster_.shards().Groups())); });
   run_.faults.Add("lasting damage", run_.options.safety_time / 3,
                   [this](Random&) { DamageAmidFaults(); });
   cluster_.InjectFaults();
@@ -112,6 +114,7 @@ RunResult RepairWorld::Run() {
     DamageInCalm();
     is_repaired = AwaitRepair();
   }
+  if (is_repaired && run_.world.Stream("stalled leader").Chance(1, 8)) StallAppendsOfLeader();
   if (!is_repaired && !run_.record.failed()) CheckTablesRemain();
   return cluster_.Finish(writes_, acknowledged_.size());
 }
@@ -151,7 +154,7 @@ void RepairWorld::DamageInCalm() {
 // The only sound machine lacks the newest entries, so it cannot win an election.
 void RepairWorld::DamageBesideLaggard() {
   const NodeIndex laggard = spared_.value_or(0);
-  Isolate(laggard, true);
+  run_.network.Isolate(laggard, run_.host->size(), true);
   RunFor(milliseconds(run_.random.Between(50, 1'500)));
   is_writing_ = false;
   const bool hits_logs = run_.random.Chance(1, 2);
@@ -159,20 +162,12 @@ void RepairWorld::DamageBesideLaggard() {
     if (node != laggard) hits_logs ? damage_.HitLog(node) : damage_.HitTables(node);
   }
   CutPower();
-  Isolate(laggard, false);
+  run_.network.Isolate(laggard, run_.host->size(), false);
   // This machine may have the only other copy of a lost entry.
   const NodeIndex late = (laggard + 1) % run_.options.nodes;
-  Isolate(late, true);
+  run_.network.Isolate(late, run_.host->size(), true);
   RunFor(seconds(4));
-  Isolate(late, false);
-}
-
-void RepairWorld::Isolate(NodeIndex node, bool is_isolated) {
-  for (NodeIndex peer = 0; peer < run_.host->size(); ++peer) {
-    if (peer == node) continue;
-    run_.network.Block(node, peer, is_isolated);
-    run_.network.Block(peer, node, is_isolated);
-  }
+  run_.network.Isolate(late, run_.host->size(), false);
 }
 
 // Spares one machine that has a state of every shard, and does nothing if there is none.
@@ -205,6 +200,20 @@ void RepairWorld::FailReadsForAWhile() {
   run_.record.Trace("reads work again");
 }
 
+// The machine without a replica gets no appends, so at first it seems to be a good relay.
+void RepairWorld::StallAppendsOfLeader() {
+  const ShardId shard = run_.random.Pick(cluster_.shards().Groups());
+  const std::optional<NodeIndex> leader = run_.host->LeaderOf(shard);
+  if (!leader.has_value()) return;
+  for (NodeIndex peer = 0; peer < run_.host->size(); ++peer) {
+    const bool is_busy = run_.host->ReplicaOf(peer, shard).has_value();
+    if (peer != leader) run_.network.LimitSize(*leader, peer, {.bytes = 1'400, .is_busy = is_busy});
+  }
+  RunFor(kStallNoticedAfter + seconds(2));
+  if (run_.host->LeaderOf(shard) == leader)
+    run_.record.Fail("liveness: a node whose appends do not arrive keeps its leadership");
+}
+
 void RepairWorld::CutPower() {
   for (NodeIndex node = 0; node < run_.host->size(); ++node) run_.nemesis->Crash(node, true);
 }
@@ -230,8 +239,7 @@ void RepairWorld::Put() {
 }
 
 // Takes one step of a move: it adds a learner, or lets the learner replace a voter.
-void RepairWorld::Move() {
-  const ShardId shard = run_.random.Pick(cluster_.shards().Groups());
+void RepairWorld::Move(ShardId shard) {
   const std::optional<NodeIndex> leader = run_.host->LeaderOf(shard);
   if (!leader.has_value()) return;
   const raft::Configuration now = run_.host->ReplicaOf(*leader, shard)->raft.configuration;
@@ -245,6 +253,16 @@ void RepairWorld::Move() {
     change.remove = {run_.random.Pick(now.voters).node};
   }
   run_.host->node(*leader)->ChangeMembership(shard, change, [](const absl::Status&) {});
+}
+
+// Only a leader sends copies, so a learner with the only sound tables helps once its move has
+// ended.
+void RepairWorld::FinishMovesToSparedMachine() {
+  for (const ShardId shard : cluster_.shards().Groups()) {
+    const auto replica = run_.host->ReplicaOf(*spared_, shard);
+    if (replica.has_value() && HasMemberOn(replica->raft.configuration.learners, NodeOf(*spared_)))
+      Move(shard);
+  }
 }
 
 // --- Checks.
@@ -285,7 +303,10 @@ bool RepairWorld::AwaitNoFailure(bool with_unread_damage) {
     if (std::ranges::none_of(cluster_.shards().Groups(), is_beyond)) hopeful_at = run_.world.now();
     is_hopeless = run_.world.now() > hopeful_at + kHopelessFor;
     std::string lack = WhatHasFailed();
-    if (lack.empty() && with_unread_damage && spared_.has_value()) lack = damage_.WhatRemains();
+    if (lack.empty() && with_unread_damage && spared_.has_value()) {
+      lack = damage_.WhatRemains();
+      if (!lack.empty()) FinishMovesToSparedMachine();
+    }
     return is_hopeless || lack.empty() ? "" : "liveness: " + lack;
   });
   return !is_hopeless && !run_.record.failed();

@@ -224,21 +224,22 @@ void StoreWorld::LoseOneKindOfMessage() {
   if (random.Chance(1, 3)) return;
   Heal();
   cluster_.Settle();
-  callers_.RestUntil({});
-  const Duration begin = run_.world.now() + milliseconds(300);
-  const Duration end = begin + milliseconds(random.Between(2'000, 5'000));
-  auto kind = random.Pick<MessageKind>({kReadIndexRequest, kReadIndexResponse, kForwardedRead,
-                                        kReadAnswer, kForwardedWrite, kWriteAnswer});
-  // Blocked clients have no deadline, so nobody repeats the read that should have woken them.
-  if (options_.Has(Feature::kCollections) && random.Chance(1, 2)) {
-    callers_.UseOnly("blocked clients", begin);
-    kind = kReadIndexRequest;
-  }
-  cluster_.runner().RunUntil(begin);
   if (!step_faults_.has_value()) step_faults_.emplace(run_);
-  step_faults_->LoseUntil(end, kind);
-  callers_.RestUntil(Duration::max());
-  cluster_.runner().RunUntil(end);
+  const Duration time = milliseconds(random.Between(2'000, 5'000));
+  const auto kind = random.Pick<MessageKind>({kReadIndexRequest, kReadIndexResponse, kForwardedRead,
+                                              kReadAnswer, kForwardedWrite, kWriteAnswer});
+  // Blocked clients have no deadline, so nobody repeats the read that should have woken them. Only
+  // a loss that begins between their check and that read shows this.
+  const bool blocks = options_.Has(Feature::kCollections) && random.Chance(1, 2);
+  for (int left = blocks ? 5 : 1; left > 0; --left) {
+    callers_.RestUntil({});
+    const Duration begin = run_.world.now() + milliseconds(blocks ? 100 : 300);
+    if (blocks) callers_.UseOnly("blocked clients", begin);
+    cluster_.runner().RunUntil(begin);
+    step_faults_->LoseUntil(begin + time, blocks ? kReadIndexRequest : kind);
+    callers_.RestUntil(Duration::max());
+    cluster_.runner().RunUntil(begin + time);
+  }
 }
 
 void StoreWorld::HealAll() {

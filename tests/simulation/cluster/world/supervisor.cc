@@ -11,9 +11,6 @@ namespace {
 
 using std::chrono::milliseconds;
 
-// The transport waits for ten seconds, and the node for one more.
-constexpr Duration kStallNoticedAfter = std::chrono::seconds(13);
-
 }  // namespace
 
 void Supervisor::RemoveFromCore(const std::set<NodeIndex>& lost) {

@@ -11,6 +11,9 @@
 
 namespace flotilla::simulation {
 
+// The transport waits for ten seconds, and the node for one more.
+inline constexpr Duration kStallNoticedAfter = std::chrono::seconds(13);
+
 class Supervisor {
  public:
   // ClusterWorld owns this object and its arguments, which outlive it.
