@@ -132,7 +132,8 @@ uint64_t ReplicaSpace::RoomForEntries() const {
 }
 
 void ReplicaSpace::OnAccepted(uint64_t entry_bytes) {
-  node_.unchecked_bytes_ += entry_bytes;
+  // Other replicas must not take the room that these entries will need in the memtable.
+  node_.unchecked_bytes_ += 2 * entry_bytes;
   if (node_.is_low_) SetBacklog(log_bytes_ + entry_bytes, unflushed_bytes_);
 }
 

@@ -20,9 +20,11 @@ FLOTILLA_LIMIT(Duration, kSlotKept, 15s, 3s);
 // what a shard needs for a majority.
 FLOTILLA_LIMIT(Duration, kFirstPatience, 1500ms, 750ms);
 
-absl::Status CheckSpace(Disk& disk, const NodeOptions& options, uint64_t bytes) {
+// `freed` is the size of the files that would be deleted first.
+absl::Status CheckSpace(Disk& disk, const NodeOptions& options, uint64_t bytes,
+                        uint64_t freed = 0) {
   FLOTILLA_ASSIGN_OR_RETURN(const uint64_t free, disk.FreeBytes(options.data_dir));
-  const uint64_t needed = bytes + options.space.copies;
+  const uint64_t needed = Beyond(bytes + options.space.copies, freed);
   if (free >= needed) return absl::OkStatus();
   return absl::ResourceExhaustedError("the disk is full: " + std::to_string(free) +
                                       " bytes free, " + std::to_string(needed) + " needed");
@@ -125,8 +127,7 @@ void SnapshotReceiver::StartWriting() {
         *status = CheckSpace(*disk, options, bytes);
         *fits_without_tables =
             absl::IsResourceExhausted(*status) &&
-            CheckSpace(*disk, options, bytes - std::min(bytes, storage::BytesIn(*disk, tables)))
-                .ok();
+            CheckSpace(*disk, options, bytes, storage::BytesIn(*disk, tables)).ok();
         if (status->ok()) *status = disk->RemoveTree(dir);
         if (status->ok()) *status = writer->Start();
       },

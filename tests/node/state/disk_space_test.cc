@@ -49,6 +49,16 @@ TEST_F(DiskSpaceTest, TheQueueOfTheLogCountsAsUsedSpace) {
   EXPECT_TRUE(space_.is_low());
 }
 
+TEST_F(DiskSpaceTest, TheEntriesBetweenTwoChecksAndTheirRowsFitIntoHalfOfTheReserve) {
+  space_.OnChecked({.free_bytes = 100 * limits_.writes}, {});
+  uint64_t accepted = 0;
+  while (const uint64_t room = one_.RoomForEntries()) {
+    one_.OnAccepted(room);
+    accepted += room;
+  }
+  EXPECT_LE(2 * accepted, limits_.reserve / 2);
+}
+
 TEST_F(DiskSpaceTest, DeletesLeaveRoomForTheirFlushAndAStuckReplicaStopsNoOther) {
   LeaveOnlyTheReserve();
   uint64_t taken = 0;

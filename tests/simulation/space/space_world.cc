@@ -302,12 +302,13 @@ void SpaceWorld::CutAllLinksSoon(int times) {
 
 void SpaceWorld::CheckRecovery() {
   if (record_.failed()) return;
-  // Deletes free too few inodes, and do not mend a disk.
-  if (plan_.fault == Fault::kProgramTakesInodes || plan_.fault == Fault::kReadOnly) {
-    for (NodeIndex node = 0; node < kFilledNodes; ++node) {
-      host_.machine(node).disk().SetOptions({});
-      if (!host_.machine(node).running()) host_.Start(node);
-    }
+  // Deletes free too few inodes, do not mend a disk, and free nothing on a node without rows.
+  const bool needs_operator =
+      plan_.fault == Fault::kProgramTakesInodes || plan_.fault == Fault::kReadOnly;
+  for (NodeIndex node = 0; node < kFilledNodes; ++node) {
+    if (!needs_operator && !host_.node(node)->Status().replicas.empty()) continue;
+    host_.machine(node).disk().SetOptions({});
+    if (!host_.machine(node).running()) host_.Start(node);
   }
   std::vector<kv::Operation> puts;
   for (int key = 0; key < 64; ++key) puts.emplace_back(kv::Put{absl::StrCat("probe/", key), "x"});
