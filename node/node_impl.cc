@@ -218,6 +218,7 @@ void NodeImpl::Turn() {
   pacing_.write_rounds.EndTurn();
   if (pacing_.read_rounds.is_answered()) outbox_.DropHeldReadRounds();
   pacing_.read_rounds.EndTurn();
+  ReportChangeOfSpace();
   // The replicas have only queued their records and messages. All of them leave together.
   log_->Submit();
   outbox_.Flush();

@@ -165,6 +165,8 @@ class NodeImpl final : public Node, public ClusterJoin::Listener {
 
   // Asks for the wall clock of a peer if that is due, and sends it a DiskReport along.
   void AskForClock(NodeId peer);
+  void ReportDisk(NodeId peer);
+  void ReportChangeOfSpace();
   // Tells the peers how far the log reaches, if that is due and news.
   void ReportProgress();
   // Whether every replica that this node has, or should have, has caught up after a rollback.
@@ -237,6 +239,7 @@ class NodeImpl final : public Node, public ClusterJoin::Listener {
   absl::flat_hash_set<ShardId> is_awaiting_turn_;  // the same shards
   // The nodes that had a member of a local replica's group at the last tick, ascending.
   std::vector<NodeId> shard_peers_;
+  bool was_low_on_space_ = false;  // as of the last turn
   // Votes and requests for them wait here while ClusterJoin::awaits_witnesses.
   std::vector<std::pair<NodeId, raft::Message>> held_votes_;
   // While any peer is avoided: whether a shard has other replicas that could elect a leader.

@@ -185,10 +185,21 @@ void NodeImpl::AskForClock(NodeId peer) {
   const std::optional<ClockQuestion> question = state_.peer_clocks.Ask(peer, env_.clock.Now());
   if (!question.has_value()) return;
   context_->Send(peer, *question);
-  if (state_.cluster_version >= kv::kVersionWithDiskReports) {
-    DiskReport report = state_.disk_health.Report();
-    report.lacks_space = space_.is_low() && state_.cluster_version >= kv::kVersionWithSpaceReports;
-    context_->Send(peer, report);
+  ReportDisk(peer);
+}
+
+void NodeImpl::ReportDisk(NodeId peer) {
+  if (state_.cluster_version < kv::kVersionWithDiskReports) return;
+  DiskReport report = state_.disk_health.Report();
+  report.lacks_space = space_.is_low() && state_.cluster_version >= kv::kVersionWithSpaceReports;
+  context_->Send(peer, report);
+}
+
+// Until the leaders know of a full disk, their writes use up its reserve.
+void NodeImpl::ReportChangeOfSpace() {
+  if (std::exchange(was_low_on_space_, space_.is_low()) == space_.is_low()) return;
+  for (const NodeId peer : shard_peers_) {
+    if (IsConnected(peer)) ReportDisk(peer);
   }
 }
 

@@ -132,6 +132,8 @@ void SpaceWorld::Load() {
   while (keys_ * plan_.row_bytes < plan_.data_bytes) puts.emplace_back(PutOf(keys_++));
   Perform("the first writes", std::move(puts));
   world_.RunFor(plan_.rests ? std::chrono::seconds(25) : std::chrono::seconds(1));
+  // The faults size each disk by what it holds, which must be all rows.
+  Await("a node stays behind", [&] { return CountNodes(HasCaughtUp) == host_.size(); });
 }
 
 // Moves a replica of the last shard to the spare machine.
