@@ -22,7 +22,17 @@ SpacePlan::SpacePlan(Random& random)
       keeps_filling(random.Chance(1, 5)),
       restarts(random.Chance(1, 4)),
       changes_leaders(random.Chance(1, 3)),
-      window(size_t{16} << random.Below(6)) {}
+      window(size_t{16} << random.Below(6)) {
+  // Where free bytes do not slow the leader, the fastest deletes meet the smallest reserve.
+  const bool leader_has_bytes = fault == Fault::kProgramFills
+                                    ? spares_one_disk
+                                    : fault == Fault::kProgramTakesInodes && !splits;
+  if (leader_has_bytes && rests) {
+    key_bytes = row_bytes * 95 / 100;
+    splits = false;
+    window = 1024;
+  }
+}
 
 std::string SpacePlan::ToString() const {
   return absl::StrFormat(

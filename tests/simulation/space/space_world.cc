@@ -277,7 +277,10 @@ void SpaceWorld::ReturnWithLittleRoom() {
 
 void SpaceWorld::DeleteHalf() {
   std::vector<kv::Operation> deletes;
-  for (size_t key = 0; key < keys_; key += 2) deletes.emplace_back(kv::Delete{KeyOf(key)});
+  // Repeated deletes make the log need more segments than the reserve has inodes.
+  const bool repeats = plan_.fault == Fault::kProgramTakesInodes && plan_.window > 512;
+  for (size_t key = 0; key < keys_; key += 2)
+    deletes.insert(deletes.end(), repeats ? 16 : 1, kv::Delete{KeyOf(key)});
   const bool kept_filling = is_filling_;
   if (plan_.changes_leaders) CutAllLinksSoon(/*times=*/3);
   Perform("deletes", std::exchange(deletes, {}));
