@@ -11,7 +11,7 @@ MUTANTS = [
                    "FLOTILLA_LIMIT(uint64_t, kTicksBetweenDiskChecks, 10, 1);",
                    "constexpr uint64_t kTicksBetweenDiskChecks = 1'000;"),
         ),
-        expected=("promptness", "liveness")),
+        expected=("promptness",), worlds=("space",)),
     Mutant(
         name="reads_wait_for_the_next_leader",
         wrong="A read that came before its leader could confirm it waits until another one leads.",

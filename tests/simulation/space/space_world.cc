@@ -43,6 +43,7 @@ class SpaceWorld {
   void BeginMove();
   void Reshard();
   void FillDisks();
+  void FillAndFreeIdleDisk();
   void RefuseWritesOnOneDisk();
   void ReturnWithLittleRoom();
   void DeleteHalf();
@@ -109,6 +110,7 @@ RunResult SpaceWorld::Run() {
   for (NodeIndex node = 0; node < host_.size(); ++node) host_.Start(node);
   Load();
   if (plan_.fault == Fault::kReadOnly) {
+    FillAndFreeIdleDisk();
     RefuseWritesOnOneDisk();
   } else if (plan_.fault == Fault::kNodeReturns) {
     ReturnWithLittleRoom();
@@ -217,6 +219,19 @@ void SpaceWorld::FillDisks() {
   }
   is_filling_ = is_filling_ && plan_.keeps_filling;
   CheckKey(0, /*exists=*/true);
+}
+
+// No write prompts the node to check its disk.
+void SpaceWorld::FillAndFreeIdleDisk() {
+  SimDisk& disk = host_.machine(0).disk();
+  for (const bool is_full : {true, false}) {
+    disk.SetCapacity(is_full ? disk.UsedBytes() : UINT64_MAX);
+    world_.RunFor(std::chrono::seconds(3));
+    if (!is_full && host_.node(0)->Status().log.disk_full)
+      record_.Fail("promptness: an idle node does not notice that it has space again");
+    if (is_full && plan_.rests && !record_.marks().contains("log.disk_low"))
+      record_.Fail("promptness: an idle node does not notice that its disk is full");
+  }
 }
 
 // The node is idle, so only its probe can notice. It may stop once its log has to write.
