@@ -118,6 +118,10 @@ RunResult RaftWorld::Run() {
     HealCore(all);
     awaited_.clear();
     RequireProgress(all);
+    for (const auto& [group, oracle] : oracles_) {
+      LetVoterCampaignUnheard(group, all);
+      RequireOneTerm(group, all);
+    }
   }
   return ResultOf(world_, record_, faults_.count());
 }

@@ -74,6 +74,8 @@ class RaftWorld {
   void RequireProgress(const std::vector<NodeIndex>& core);
   void HideLeader(const std::vector<NodeIndex>& core);
   void RequireStandstill(const std::vector<NodeIndex>& core);
+  void LetVoterCampaignUnheard(ShardId group, const std::vector<NodeIndex>& all);
+  void RequireOneTerm(ShardId group, const std::vector<NodeIndex>& all);
   std::map<ShardId, Term> NewestTerms(const std::vector<NodeIndex>& core) const;
   void RunUntil(Duration time);
   bool MadeProgress(ShardId group, const std::vector<NodeIndex>& core);

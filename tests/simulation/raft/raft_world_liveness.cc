@@ -227,6 +227,36 @@ void RaftWorld::RequireStandstill(const std::vector<NodeIndex>& core) {
   }
 }
 
+// Leaves a voter that has every entry in a later term than its leader.
+void RaftWorld::LetVoterCampaignUnheard(ShardId group, const std::vector<NodeIndex>& all) {
+  RaftReplica* leader = record_.failed() ? nullptr : LeaderIn(group, all);
+  if (leader == nullptr) return;
+  const NodeId voter = random_.Pick(leader->core().configuration().voters).node;
+  if (voter == leader->self().node || !leader->core().TransferLeadership(voter).ok()) return;
+  leader->Observe();
+  for (const NodeIndex peer : all) network_.Block(MachineOf(voter), peer, true);
+  RunUntil(world_.now() + kPollInterval);
+  for (const NodeIndex peer : all) network_.Block(MachineOf(voter), peer, false);
+}
+
+// Nothing is proposed meanwhile, so only heartbeats can bring a later term to the leader's notice.
+void RaftWorld::RequireOneTerm(ShardId group, const std::vector<NodeIndex>& all) {
+  const auto has_one_term = [&] {
+    RaftReplica* leader = LeaderIn(group, all);
+    const auto shares_term = [&](const raft::Member& voter) {
+      RaftReplica* replica = hosts_[MachineOf(voter.node)]->Find(group);
+      return replica != nullptr && replica->core().term() == leader->core().term();
+    };
+    return leader != nullptr &&
+           std::ranges::all_of(leader->core().configuration().voters, shares_term);
+  };
+  const Duration end = world_.now() + options_.liveness_limit;
+  while (!record_.failed() && !has_one_term()) {
+    if (world_.now() >= end) record_.Fail("liveness: an idle leader never learns of a later term");
+    RunUntil(world_.now() + kPollInterval);
+  }
+}
+
 void RaftWorld::RunUntil(Duration time) {
   world_.At(time, EventKind::kWorld, kWorldNode, [] {});
   while (!record_.failed() && world_.now() < time) world_.Step();
