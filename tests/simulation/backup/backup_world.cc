@@ -45,6 +45,7 @@ constexpr std::string_view kBackupMarks[] = {
     "recovery.lacks_nothing",
     "recovery.time_promised",
     "recovery.replica_damaged",
+    "recovery.replica_suspect",
     "backup.created_during_prune",
 };
 

@@ -103,18 +103,22 @@ class RecoveryDrill {
       const ShardId id = ShardOfState(ParentDir(file));
       return id == kv::kMetadataShard ? ShardId() : id;
     };
-    std::set<std::string> shards;
+    std::set<ShardId> shards;
     for (uint64_t left = random_.Pick<uint64_t>({1, 4, 20}); left > 0; --left) {
-      shards.insert(ParentDir(ParentDir(random_.Chance(1, 2) ? std::ranges::max(files, {}, rank)
-                                                             : random_.Pick(files))));
+      shards.insert(ShardOfState(ParentDir(random_.Chance(1, 2) ? std::ranges::max(files, {}, rank)
+                                                                : random_.Pick(files))));
     }
-    for (const std::string& shard : shards) {
-      cluster_.record().Trace("damage to " + shard);
-      for (const std::string& file : disk.FilesBelow(shard)) {
-        if (!disk.Peek(file).empty()) FLOTILLA_CHECK(disk.FlipBit(file, 0, 0).ok());
-      }
-    }
+    for (const ShardId id : shards) cluster_.record().Trace("damage to shard " + ToString(id));
     cluster_.run().atlas->NoteDamage(node);
+    // Unlike a replica with damaged tables, a suspect one has no vote.
+    if (cluster_.run().world.Stream("suspects").Chance(1, 3)) {
+      FLOTILLA_CHECK(tool_.MakeSuspect(disk, shards).ok());
+      return cluster_.record().Mark("recovery.replica_suspect");
+    }
+    for (const std::string& file : files) {
+      if (!shards.contains(ShardOfState(ParentDir(file))) || disk.Peek(file).empty()) continue;
+      FLOTILLA_CHECK(disk.FlipBit(file, 0, 0).ok());
+    }
     cluster_.record().Mark("recovery.replica_damaged");
   }
 

@@ -4,6 +4,7 @@
 
 #include "base/status_macros.h"
 #include "kv/metadata/metadata.h"
+#include "node/recovery/offline_log.h"
 #include "tests/simulation/backup/tool_faults.h"
 #include "tests/simulation/machine/sim_clock.h"
 #include "tests/simulation/machine/sim_leveldb.h"
@@ -36,6 +37,15 @@ absl::StatusOr<node::OfflineRecovery> RecoveryTool::Prepare(
   const std::vector<node::DirPlace> places = PlacesOn(disks);
   return node::OfflineRecovery::Prepare(
       places, surveys, [](const std::string&) {}, PlacesOn(copies));
+}
+
+absl::Status RecoveryTool::MakeSuspect(SimDisk& disk, const std::set<ShardId>& shards) {
+  FLOTILLA_ASSIGN_OR_RETURN(const auto dir, node::StoppedDir::Open(PlacesOn({&disk}).front()));
+  std::map<ShardId, storage::LogRecord> marks;
+  for (const ShardId shard : shards) {
+    if (dir->Find(shard) != nullptr) marks[shard] = storage::SuspectRecord();
+  }
+  return node::AppendOffline(dir->LogOptions(), disk, clock_, random_.Split(), marks);
 }
 
 const node::ShardPlan& RecoveryReport::ShardOf(const std::string& key) const {

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -24,6 +25,8 @@ class RecoveryTool {
   absl::StatusOr<node::OfflineRecovery> Prepare(const std::vector<SimDisk*>& disks,
                                                 const std::vector<node::NodeSurvey>& surveys = {},
                                                 const std::vector<SimDisk*>& copies = {});
+  // Marks these replicas as their node does when its log may have lost records.
+  absl::Status MakeSuspect(SimDisk& disk, const std::set<ShardId>& shards);
 
  private:
   std::vector<node::DirPlace> PlacesOn(const std::vector<SimDisk*>& disks);
