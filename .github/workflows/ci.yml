@@ -36,6 +36,6 @@ jobs:
       # Debian's Go is too old for the Go library.
       - uses: actions/setup-go@v6
         with:
-          go-version: '1.26'
+          go-version: '1.27'
           cache-dependency-path: client/go/go.sum
       - run: .ci/run

@@ -58,9 +58,10 @@ func connect() func(key string) {
 
 func cpuMicroseconds(pids string) (sum float64) {
 	const userTime, systemTime, tick = 11, 12, 10_000
-	for _, pid := range strings.Fields(strings.ReplaceAll(pids, ",", " ")) {
+	for pid := range strings.FieldsSeq(strings.ReplaceAll(pids, ",", " ")) {
 		stat := string(must(os.ReadFile("/proc/" + pid + "/stat")))
-		fields := strings.Fields(stat[strings.LastIndex(stat, ")")+1:])
+		_, afterName, _ := strings.CutLast(stat, ")")
+		fields := strings.Fields(afterName)
 		sum += tick * float64(must(strconv.Atoi(fields[userTime]))+must(strconv.Atoi(fields[systemTime])))
 	}
 	return sum

@@ -49,9 +49,9 @@ func (c *Client) Lock(ctx context.Context, key string, options LockOptions) (*Lo
 	r.deadline = deadlineOf(ctx, never)
 	for {
 		lock, err := waiter.acquire(ctx)
-		var failure *Error
+		failure, ok := errors.AsType[*Error](err)
 		// A waiter that has reached the cluster outlasts outages, and the loss of its lease.
-		if !errors.As(err, &failure) || !waiter.hadLease || !failure.isTransient() && ctx.Err() == nil {
+		if !ok || !waiter.hadLease || !failure.isTransient() && ctx.Err() == nil {
 			return lock, err
 		}
 		if err := r.backOff(cmp.Or(waiter.held, failure)); err != nil {

@@ -55,9 +55,9 @@ func (c *Client) Transact(ctx context.Context, fn func(*Tx) error) error {
 // finish commits the attempt, or checks that the function's result rests on current reads.
 func (tx *Tx) finish(result error) (conflict bool, err error) {
 	if tx.err != nil {
+		result = tx.err
 		// Only these errors can follow from values that never existed together.
-		var e *Error
-		if result = tx.err; !errors.As(result, &e) || !e.isResult() && e.Reason != ErrInvalidRequest {
+		if e, ok := errors.AsType[*Error](result); !ok || !e.isResult() && e.Reason != ErrInvalidRequest {
 			return false, result
 		}
 	}

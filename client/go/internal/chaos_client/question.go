@@ -78,11 +78,10 @@ var wordBoundary = regexp.MustCompile(`\B[A-Z]`)
 
 func failed(err error) object {
 	answer := object{"type": "fail", "error": "INVALID_QUESTION " + err.Error()}
-	var e *flotilla.Error
-	if errors.As(err, &e) {
+	if e, ok := errors.AsType[*flotilla.Error](err); ok {
 		code := strings.ToUpper(wordBoundary.ReplaceAllString(e.Code.String(), "_$0"))
 		answer["error"] = code + " " + string(e.Reason)
-	} else if errors.As(err, new(refusal)) {
+	} else if _, ok := errors.AsType[refusal](err); ok {
 		answer["error"] = err.Error()
 	}
 	if errors.Is(err, flotilla.ErrMaybeApplied) {
