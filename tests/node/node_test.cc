@@ -218,7 +218,12 @@ TEST(Node, AWriteThatHasWaitedForAnElectionIsRefusedOnAFullDisk) {
   NodeRig rig(15);
   rig.StartAll();
   ASSERT_TRUE(rig.AwaitLeader());
-  ASSERT_TRUE(rig.Put(1, "k", "1").error.ok());
+  const auto redis = [](kv::redis::Words words) {
+    return kv::Command{.operation = kv::redis::Call{.commands = {std::move(words)}}};
+  };
+  ASSERT_TRUE(rig.Write(1, redis({"set", "k", "1", "ex", "1000"})).error.ok());
+  // An expiry is judged by the applied rows, so the nodes must have saved their commit index.
+  rig.world().RunFor(std::chrono::seconds(2));
   for (const uint64_t id : {1, 2, 3}) {
     rig.Kill(id);
     rig.machine(id).disk().SetCapacity(rig.machine(id).disk().UsedBytes() + (48 << 20));
@@ -227,14 +232,16 @@ TEST(Node, AWriteThatHasWaitedForAnElectionIsRefusedOnAFullDisk) {
   // One of them wins the election.
   std::vector<Reason> reasons;
   for (const uint64_t id : {1, 2, 3}) {
-    WriteRequest request;
-    request.context.deadline = rig.machine(id).clock().Now() + std::chrono::seconds(10);
-    request.command = MakeBytes(kv::EncodeCommand(PutCommand("k", "2")));
-    rig.node(id)->Write(std::move(request),
-                        [&](const WriteReply& reply) { reasons.push_back(reply.error.reason); });
+    for (const kv::Command& command : {PutCommand("k", "2"), redis({"expire", "k", "2000"})}) {
+      WriteRequest request;
+      request.context.deadline = rig.machine(id).clock().Now() + std::chrono::seconds(10);
+      request.command = MakeBytes(kv::EncodeCommand(command));
+      rig.node(id)->Write(std::move(request),
+                          [&](const WriteReply& reply) { reasons.push_back(reply.error.reason); });
+    }
   }
-  ASSERT_TRUE(rig.RunUntil([&] { return reasons.size() == 3; }));
-  EXPECT_EQ(reasons, std::vector(3, Reason::kDiskFull));
+  ASSERT_TRUE(rig.RunUntil([&] { return reasons.size() == 6; }));
+  EXPECT_EQ(reasons, std::vector(6, Reason::kDiskFull));
 }
 
 TEST(Node, WritesNeedAMajorityWithSpace) {
@@ -252,6 +259,30 @@ TEST(Node, WritesNeedAMajorityWithSpace) {
   EXPECT_EQ(put_with_free_bytes(2, 48 << 20), Reason::kDiskFull);
   EXPECT_TRUE(rig.Write(leader, {.operation = kv::Delete{.key = "k"}}).error.ok());
   EXPECT_EQ(put_with_free_bytes(1, 1 << 30), Reason::kNone);
+}
+
+TEST(Node, ALeaderWithSpaceRewritesNoValuesOnFullFollowers) {
+  NodeRig rig(15);
+  rig.StartAll();
+  ASSERT_TRUE(rig.AwaitLeader());
+  const uint64_t leader = rig.LeaderOf();
+  const auto run = [&](kv::redis::Words words) {
+    return rig.Write(leader, {.operation = kv::redis::Call{.commands = {std::move(words)}}})
+        .error.reason;
+  };
+  const std::string large(10'000, 'v');
+  ASSERT_EQ(run({"set", "small", "v", "ex", "1000"}), Reason::kNone);
+  ASSERT_EQ(run({"set", "large", large, "ex", "1000"}), Reason::kNone);
+  for (const uint64_t follower : {leader % 3 + 1, (leader + 1) % 3 + 1}) {
+    simulation::SimDisk& disk = rig.machine(follower).disk();
+    disk.SetCapacity(disk.UsedBytes() + (48 << 20));
+  }
+  rig.world().RunFor(std::chrono::seconds(2));
+  EXPECT_EQ(run({"expire", "small", "2000"}), Reason::kDiskFull);
+  EXPECT_EQ(run({"expire", "large", "500"}), Reason::kDiskFull);
+  EXPECT_EQ(run({"srem", "set", large}), Reason::kDiskFull);
+  EXPECT_EQ(run({"expire", "small", "500"}), Reason::kNone);
+  EXPECT_EQ(run({"del", "large"}), Reason::kNone);
 }
 
 TEST(Node, AFullDiskTakesTheExpiriesThatFreeSpace) {

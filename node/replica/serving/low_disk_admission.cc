@@ -99,17 +99,7 @@ bool LowDiskAdmission::IsInForce() const {
 
 std::optional<Error> LowDiskAdmission::Refuse(kv::LazyCommand& command) const {
   if (context_.log.Status().disk_full || shared_.applier.waits_for_space()) return DiskFull();
-  if (context_.space.lacks_inodes() && command.NeedsSpace()) {
-    return DiskFullBecause(
-        "the disk of the shard's leader has run out of inodes; remove files there, writes resume "
-        "by themselves");
-  }
-  if (context_.space.is_low() && command.NeedsSpace()) return DiskFull();
-  if (LacksMajorityWithSpace() && command.NeedsSpace()) {
-    return DiskFullBecause(
-        "the disks of too many of the shard's replicas are full; free space there, writes resume "
-        "by themselves");
-  }
+  if (IsFull() && command.NeedsSpace()) return Refusal();
   if (shared_.space.HoldsManyTombstones() && !command.handling().passes_overload) {
     return DiskFullBecause(
         "the disk of the shard's leader is full, and a backup or snapshot read holds the space of "
@@ -119,12 +109,27 @@ std::optional<Error> LowDiskAdmission::Refuse(kv::LazyCommand& command) const {
 }
 
 bool LowDiskAdmission::HasJustFilled() {
-  const bool is_full =
-      shared_.IsLeader() && IsInForce() && (context_.space.is_low() || LacksMajorityWithSpace());
+  const bool is_full = shared_.IsLeader() && IsInForce() && IsFull();
   return !std::exchange(was_full_, is_full) && is_full;
 }
 
-// Such a write would commit only out of a follower's reserve, which deletes need.
+bool LowDiskAdmission::IsFull() const {
+  return context_.space.is_low() || LacksMajorityWithSpace();
+}
+
+Error LowDiskAdmission::Refusal() const {
+  if (context_.space.lacks_inodes()) {
+    return DiskFullBecause(
+        "the disk of the shard's leader has run out of inodes; remove files there, writes resume "
+        "by themselves");
+  }
+  if (context_.space.is_low()) return DiskFull();
+  return DiskFullBecause(
+      "the disks of too many of the shard's replicas are full; free space there, writes resume by "
+      "themselves");
+}
+
+// A write would then commit only out of a follower's reserve, which deletes need.
 bool LowDiskAdmission::LacksMajorityWithSpace() const {
   const std::vector<raft::Member>& voters = shared_.core.configuration().voters;
   size_t full = 0;
@@ -154,7 +159,7 @@ bool LowDiskAdmission::TakeRoomToAppend(const raft::Message& message) {
 // On a low disk, a write that sets expiries or reads waits for a look at its keys. A MULTI or a
 // transaction across slots that only reads leaves its session, which would store the answer.
 void LowDiskAdmission::Admit(PendingWrite write, kv::LazyCommand& command) {
-  if (!context_.space.is_low()) return queue_(std::move(write), command);
+  if (!IsFull()) return queue_(std::move(write), command);
   absl::StatusOr<kv::Command>& decoded = command.Decoded();
   if (!decoded.ok()) return queue_(std::move(write), command);
   if (kv::OnlyReads(decoded->operation)) {
@@ -199,7 +204,7 @@ void LowDiskAdmission::MeasureRewrites(PendingWrite write, std::vector<kv::redis
     std::vector<kv::redis::Reply> replies;
     for (std::optional<kv::Row>& row : reply.result.rows) replies.push_back(std::move(row->value));
     const std::optional<uint64_t> more = kv::redis::BytesRewrittenBy(left.back(), replies, now_ms);
-    if (!more.has_value()) return held.Answer({.error = DiskFull(), .result = {}});
+    if (!more.has_value()) return held.Answer({.error = Refusal(), .result = {}});
     bytes += *more;
     left.pop_back();
     if (!left.empty() && bytes <= std::max(kAsSmallAsADelete, context_.space.room_to_rewrite())) {
@@ -215,8 +220,9 @@ void LowDiskAdmission::MeasureRewrites(PendingWrite write, std::vector<kv::redis
 
 // A few bytes of command can write a whole value again, and so take the room that deletes need.
 std::optional<Error> LowDiskAdmission::TakeRoomToRewrite(uint64_t bytes) {
-  if (bytes <= kAsSmallAsADelete || !context_.space.is_low()) return std::nullopt;
-  if (bytes > context_.space.room_to_rewrite()) return DiskFull();
+  if (bytes <= kAsSmallAsADelete || !IsFull()) return std::nullopt;
+  // A leader with space does not know how much room its full followers have left.
+  if (!context_.space.is_low() || bytes > context_.space.room_to_rewrite()) return Refusal();
   if (context_.space.TakeRoomToRewrite(bytes)) return std::nullopt;
   return Overloaded("the disk is nearly full, so large requests are admitted slowly");
 }

@@ -38,6 +38,9 @@ class LowDiskAdmission {
   bool TakeRoomToAppend(const raft::Message& message);
 
  private:
+  // Whether this node, or every majority of the shard, lacks space. Refusal says which.
+  bool IsFull() const;
+  Error Refusal() const;
   bool LacksMajorityWithSpace() const;
   // Adds what the calls would write again to `bytes`, and queues the write if there is room.
   void MeasureRewrites(PendingWrite write, std::vector<kv::redis::Call> calls, uint64_t bytes);

@@ -78,7 +78,7 @@ void ReplicaRequests::AdmitAfterElection() {
   for (PendingWrite& write : writes_.pending().TakeWaiting()) {
     kv::LazyCommand command(View(write.request.command));
     const bool is_step = command.handling().queue == kv::LeaderQueue::kTransactions;
-    if (minds_space && !write.handles_locks && (is_step || command.NeedsSpace())) {
+    if (minds_space && !write.handles_locks) {
       Write(std::move(write), command);
     } else if (is_step && !write.handles_locks) {
       txns_.Take(std::move(write), std::move(command.Decoded()));
