@@ -20,7 +20,7 @@ MUTANTS = [
            "A replica without a snapshot withholds its vote while it hears an avoided leader.",
            "node/node_peers.cc",
            "!group.voters.empty() && !raft::IsQuorum(", "group.voters.empty() || !raft::IsQuorum(",
-           expected=STAYS),
+           expected=STAYS, world="store"),
     mutant("small_probe_ends_a_stall",
            "A link counts as sound again as soon as a small message has passed.",
            "node/peer/stalled_links.cc",
