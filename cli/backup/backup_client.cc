@@ -154,23 +154,29 @@ absl::StatusOr<BackupClient::Entries> BackupClient::ReadLog(ShardId shard, LogIn
   auto request = For<wire::ReadLogRequest>(shard);
   request.set_after_index(after.value());
   Entries read;
-  std::set<NodeAddress> dropped;
-  absl::Status found = Search(shard, [&](const NodeAddress& address) -> absl::Status {
-    // Its second turn has come, so all others have had theirs.
-    if (dropped.contains(address)) return absl::OutOfRangeError("the log is gone");
+  // Once a node has dropped the entries, every other node is asked one more time.
+  std::set<std::string> asked;
+  const auto pass_on = [&] {
+    const auto was_asked = [&](const NodeAddress& one) { return asked.contains(one.endpoint); };
+    return std::ranges::all_of(Candidates(shard), was_asked)
+               ? absl::OutOfRangeError("the log is gone")
+               : absl::UnavailableError("the log has dropped these entries");
+  };
+  const auto attempt = [&](const NodeAddress& address) -> absl::Status {
+    if (asked.contains(address.endpoint)) return pass_on();
     auto response = Call<wire::ReadLogResponse>(address, request);
-    if (absl::IsOutOfRange(response.status())) {
-      dropped.insert(address);
-      if (dropped.size() == Candidates(shard).size()) return response.status();
-      return absl::UnavailableError(response.status().message());
-    }
+    if (absl::IsOutOfRange(response.status()) || !asked.empty()) asked.insert(address.endpoint);
+    if (absl::IsOutOfRange(response.status())) return pass_on();
     if (!response.ok()) return response.status();
     if (response->applied_index() < needed.value()) {
       return absl::UnavailableError(address.endpoint + ": the replica lags");
     }
     read = EntriesOf(*response, after);
     return absl::OkStatus();
-  });
+  };
+  absl::Status found = Search(shard, attempt);
+  // Silent nodes can use up the time of a search, and would do so in every later backup too.
+  while (absl::IsUnavailable(found) && !asked.empty()) found = Search(shard, attempt);
   if (!found.ok()) return found;
   return read;
 }

@@ -38,6 +38,10 @@ absl::StatusOr<BackupReaders::Reader*> BackupReaders::Greet(uint64_t id) {
   if (!shared_.phase.is_running() || !shared_.applier.has_state()) {
     return absl::UnavailableError("this node's replica has no usable state now");
   }
+  // The reader would poll for its checkpoint for ever, instead of turning to another node.
+  if (shared_.context.node.disk_health.status().condition == DiskCondition::kHung) {
+    return absl::UnavailableError("this node's disk hangs");
+  }
   // Such a state would give a point that cannot be restored.
   if (shared_.applied.restore.running) return absl::UnavailableError("a restore is unfinished");
   if (!readers_.contains(id) && readers_.size() >= kReadersMax) {
