@@ -200,14 +200,16 @@ class HealthCheck {
     uint64_t voters = 0;
     uint64_t live = 0;
     uint64_t in_repair = 0;
-    // A voter on a full disk refuses snapshots, so it may be unable to stand in for another.
-    std::set<uint64_t> with_room;
+    // A voter that waits for a snapshot cannot stand in for another yet. One on a full disk refuses
+    // snapshots, so it may never be able to.
+    std::set<uint64_t> able;
     for (const ShardReplica& replica : shard.replicas) {
       if (!IsVoter(replica)) continue;
       ++voters;
       if (IsLiveVoter(replica, shard)) {
         ++live;
-        if (!RefusesWrites(replica.node_id)) with_room.insert(replica.node_id);
+        if (replica.state != "snapshot" && !RefusesWrites(replica.node_id))
+          able.insert(replica.node_id);
       }
       if (VotesDuringRepair(replica, shard)) ++in_repair;
       ExamineVoter(replica, shard);
@@ -215,7 +217,7 @@ class HealthCheck {
     const uint64_t majority = voters / 2 + 1;
     const bool has_majority = live + in_repair >= majority;
     // The node that fails next may be the relay between two others.
-    const uint64_t reliable = links_.CountLinked(with_room);
+    const uint64_t reliable = links_.CountLinked(able);
     Tolerate(reliable >= majority ? reliable - majority : 0);
     // A cluster keeps serving while its metadata shard is down.
     const bool serves = has_majority && shard.leader_node_id != 0;

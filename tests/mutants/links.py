@@ -45,7 +45,7 @@ MUTANTS = [
     mutant("health_relies_on_a_relay",
            "Health says that a node may fail, although it is the only relay between two others.",
            "health/cluster_health.cc",
-           "links_.CountLinked(with_room);", "with_room.size();",
+           "links_.CountLinked(able);", "able.size();",
            expected=("health",), world="store"),
     mutant("health_counts_one_failure_too_many",
            "Health says that a node may fail when a shard has a bare majority.",

@@ -220,6 +220,7 @@ TEST_F(ClusterHealthTest, LaggingAndFailedReplicasAreNamed) {
   EXPECT_THAT(Problems(),
               ElementsAre("shard 1: the replica on node 2 is more than 1000 entries behind"));
   cluster_.nodes[0].replicas[0].members[1].snapshot_pending = true;
+  EXPECT_EQ(cluster_.health().failures_tolerated, 0);
   cluster_.nodes[1].replicas[1].failure = "checksum mismatch";
   EXPECT_THAT(Problems(),
               ElementsAre("shard 2: the replica on node 2 has failed: checksum mismatch; check "
