@@ -348,6 +348,9 @@ void NodeImpl::Deliver(NodeId from, PeerItem item) {
 void NodeImpl::DeliverReading(NodeId from, const PeerItem& item) {
   if (const auto* asked = std::get_if<ClockQuestion>(&item)) {
     context_->Send(from, ClockAnswer{*asked, kv::UnixMillis(env_.clock.WallNow())});
+    // A node that is in trouble with its disk may never learn of the new members of its shards.
+    const bool has_trouble = state_.disk_health.is_stalled() || space_.is_low();
+    if (has_trouble && !std::ranges::binary_search(shard_peers_, from)) ReportDisk(from);
   } else if (const auto* reading = std::get_if<ClockAnswer>(&item)) {
     state_.peer_clocks.OnAnswer(from, *reading, env_.clock.Now());
   } else if (const auto* disk = std::get_if<DiskReport>(&item)) {
