@@ -85,7 +85,10 @@ Replica::Replica(ReplicaStart start, ReplicaContext& context)
       sender_(
           shared_.shard, shared_.self, shared_.applier, shared_.copy_history, context,
           [this](raft::Member to, Term term, bool ok, LogIndex index) {
-            if (ok) context_.metrics.snapshots_sent.Add();
+            if (ok) {
+              context_.metrics.snapshots_sent.Add();
+              requests_.writes().OnSnapshotSent();
+            }
             shared_.core.SnapshotFinished(to, term, ok, index);
           },
           [this](const absl::Status& why) {

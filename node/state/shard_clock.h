@@ -26,7 +26,11 @@ class ShardClock {
   void OnReceived(MonoTime now) {
     counted_until_ = now;
     outage_max_ = Duration::zero();
+    wants_tick_ = false;
   }
+  // The receiver counts from now on. As the next leader, it would lose the time since the last
+  // entry.
+  void OnSnapshotSent(MonoTime now) { wants_tick_ = now - counted_until_ > kNegligibleLoss; }
 
   kv::Elapsed ElapsedAt(MonoTime now) const {
     return {.measured_ms = Millis(now - counted_until_), .outage_ms_max = Millis(outage_max_)};
@@ -34,13 +38,14 @@ class ShardClock {
   void OnProposed(kv::Elapsed elapsed) {
     counted_until_ += std::chrono::milliseconds(elapsed.measured_ms);
     outage_max_ = Duration::zero();
+    wants_tick_ = false;
   }
 
   // Returns nullopt if the shard has no deadlines.
   std::optional<MonoTime> NextReapAt(const kv::ExpiryState& expiry, MonoTime earliest) const {
     if (expiry.HasExpiredRows()) return earliest;
     if (!expiry.HasDeadlines()) return std::nullopt;
-    if (outage_max_ > Duration::zero()) return earliest;
+    if (wants_tick_ || outage_max_ > Duration::zero()) return earliest;
     const uint64_t wait =
         std::min(expiry.FirstDeadline() + 1 - expiry.clock_ms, Millis(kv::kLongestTick));
     // Other entries serve as ticks, but only a reap notices that the last deadline was removed.
@@ -50,10 +55,13 @@ class ShardClock {
   }
 
  private:
+  static constexpr Duration kNegligibleLoss = std::chrono::milliseconds(100);
+
   static uint64_t Millis(Duration time) { return time / std::chrono::milliseconds(1); }
 
   MonoTime counted_until_;
   Duration outage_max_;
+  bool wants_tick_ = false;
 };
 
 }  // namespace flotilla::node

@@ -81,6 +81,12 @@ inline constexpr RegressionSeed kTransactionRegressions[] = {
 };
 
 inline constexpr RegressionSeed kStoreRegressions[] = {
+    {1799390390747, "health relied on a voter that was still waiting for its snapshot"},
+    {1799390391027, "three silent nodes kept a backup from learning that the log was gone"},
+    {1799390391220, "a backup waited for ever for a checkpoint on a hung disk"},
+    {1799390392221, "a replica that had come by a snapshot led, and keys expired late"},
+    {1799390392261, "a hung node did not report its disk to a leader that it did not know"},
+    {1799390393164, "a backup asked each silent node twice, and ran out of time"},
     {215, "the empty replica of a child kept a leader whose large messages did not arrive"},
     {53320026, "the checker allowed no forbidden command in a pipeline whose replies were lost"},
     {1798702230916, "a watch waited for a lost renewal until its range had lapsed"},

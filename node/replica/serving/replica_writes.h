@@ -39,6 +39,7 @@ class ReplicaWrites {
   PendingWrites& pending() { return writes_; }
   size_t size() const { return writes_.size(); }
   const ShardClock& clock() const { return clock_; }
+  void OnSnapshotSent() { clock_.OnSnapshotSent(shared_.Now()); }
 
  private:
   // Returns the time for the next entry, or nullopt while this leader waits for its peers' clocks.
