@@ -152,6 +152,8 @@ Chain& Request::Add(Step step, std::set<std::string> writable, Ending ending) {
            .fate = ending == Ending::kServed ? Chain::Fate::kDone : Chain::Fate::kUnknown,
            .context = moments_,
            .text = text_};
+  // A node may still run a script after its caller has given up.
+  if (ending == Ending::kUnknown) chain.context.answered.unix_ms = 0;
   while (!writable.empty())
     chain.writable.insert(NameIn(moments_.database, writable.extract(writable.begin()).value()));
   return chain;
