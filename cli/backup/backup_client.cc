@@ -155,17 +155,17 @@ absl::StatusOr<BackupClient::Entries> BackupClient::ReadLog(ShardId shard, LogIn
   request.set_after_index(after.value());
   Entries read;
   // Once a node has dropped the entries, every other node is asked one more time.
-  std::set<std::string> asked;
+  std::set<NodeAddress> asked;
   const auto pass_on = [&] {
-    const auto was_asked = [&](const NodeAddress& one) { return asked.contains(one.endpoint); };
+    const auto was_asked = [&](const NodeAddress& one) { return asked.contains(one); };
     return std::ranges::all_of(Candidates(shard), was_asked)
                ? absl::OutOfRangeError("the log is gone")
                : absl::UnavailableError("the log has dropped these entries");
   };
   const auto attempt = [&](const NodeAddress& address) -> absl::Status {
-    if (asked.contains(address.endpoint)) return pass_on();
+    if (asked.contains(address)) return pass_on();
     auto response = Call<wire::ReadLogResponse>(address, request);
-    if (absl::IsOutOfRange(response.status()) || !asked.empty()) asked.insert(address.endpoint);
+    if (absl::IsOutOfRange(response.status()) || !asked.empty()) asked.insert(address);
     if (absl::IsOutOfRange(response.status())) return pass_on();
     if (!response.ok()) return response.status();
     if (response->applied_index() < needed.value()) {
