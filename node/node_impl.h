@@ -127,8 +127,8 @@ class NodeImpl final : public Node, public ClusterJoin::Listener {
       return node_.replicas_->IsSettled(shard, replica);
     }
     bool HasFailed(ShardId shard) const override { return node_.replicas_->HasFailed(shard); }
-    void RunChild(ReplicaStart start, ShardId parent, bool campaign) override {
-      node_.replicas_->RunChild(std::move(start), parent, campaign);
+    bool RunChild(ReplicaStart start, ShardId parent, bool campaign) override {
+      return node_.replicas_->RunChild(std::move(start), parent, campaign);
     }
     void Write(WriteRequest request, WriteDone done) override {
       node_.Write(std::move(request), std::move(done));

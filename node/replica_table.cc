@@ -134,16 +134,20 @@ void ReplicaTable::CreateEmpty(ShardId shard, ReplicaId replica) {
                      }));
 }
 
-void ReplicaTable::RunChild(ReplicaStart start, ShardId parent, bool campaign) {
+bool ReplicaTable::RunChild(ReplicaStart start, ShardId parent, bool campaign) {
   const ShardId child = start.raft.group;
-  // The child may have begun empty while the parent's replica was away. It gets a snapshot then.
-  if (IsSettled(child, start.raft.self.replica) || !starting_.emplace(child, nullptr).second) {
+  // The child may have begun empty while the parent's replica was away, and have a snapshot by now.
+  Replica* const begun = Find(child);
+  const bool is_installing = begun != nullptr && !begun->installer().next_generation().is_none();
+  if (IsSettled(child, start.raft.self.replica) || is_installing ||
+      !starting_.emplace(child, nullptr).second) {
     context_.retired.Close(start.state.dir, std::move(start.state.engine));
-    // It is a copy of the parent's rows, and the child's other members have theirs.
+    // It is a copy of the parent's rows, which stay until the child is settled.
     context_.retired.RemoveDir(context_.PathOfUnnamed(child, start.generation));
     context_.host.RequestTurn(parent);
-    return;
+    return false;
   }
+  const std::shared_ptr<Replica> empty = begun == nullptr ? nullptr : TakeOverEmpty(start);
   NameInLog(std::move(start), context_,
             lifetime_.Guard([this, child, parent, campaign](absl::StatusOr<ReplicaStart> named) {
               starting_.erase(child);
@@ -151,6 +155,21 @@ void ReplicaTable::RunChild(ReplicaStart start, ShardId parent, bool campaign) {
               if (campaign) running_[child]->CampaignAsChild();
               context_.host.RequestTurn(parent);
             }));
+  if (empty != nullptr) empty->FailAll(port_.elsewhere(child));
+  return true;
+}
+
+// The members that could send the empty replica a snapshot may be gone. It may have voted, however.
+std::shared_ptr<Replica> ReplicaTable::TakeOverEmpty(ReplicaStart& start) {
+  std::shared_ptr<Replica> empty = std::move(running_.extract(start.raft.group).mapped());
+  by_shard_.erase(start.raft.group);
+  if (const raft::RaftStatus status = empty->RaftStatus();
+      status.term > start.raft.hard_state.term) {
+    start.raft.hard_state.term = status.term;
+    start.raft.hard_state.vote = status.vote;
+    start.raft.elected = {};
+  }
+  return empty;
 }
 
 void ReplicaTable::OnFailed(ShardId shard, ReplicaId replica) {
@@ -387,7 +406,9 @@ bool ReplicaTable::Knows(ShardId shard) const {
 }
 
 bool ReplicaTable::IsSettled(ShardId shard, ReplicaId replica) const {
-  return running_.contains(shard) || failed_.contains(shard) || WasRemoved(shard, replica);
+  if (const Replica* const running = Find(shard))
+    return running->self().replica != replica || !running->IsEmpty();
+  return failed_.contains(shard) || WasRemoved(shard, replica);
 }
 
 bool ReplicaTable::Holds(ShardId shard, ReplicaId replica) const {

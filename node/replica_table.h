@@ -55,7 +55,7 @@ class ReplicaTable {
   // Writes those of an initial node's first replicas that are still missing.
   void FoundMissing();
   // See ReplicaHost::RunChild.
-  void RunChild(ReplicaStart start, ShardId parent, bool campaign);
+  bool RunChild(ReplicaStart start, ShardId parent, bool campaign);
   // Drops a replica that its group has removed for good. The group must have all that the replica
   // has committed: either the replica has applied its own removal, or MayDelete has agreed.
   void Remove(ShardId shard, ReplicaId replica);
@@ -90,7 +90,7 @@ class ReplicaTable {
   bool IsBootstrappingAny() const;
   // Whether a replica of the shard is here or was here.
   bool Knows(ShardId shard) const;
-  // Whether this node has a replica of the shard, or has removed this one.
+  // See ReplicaHost::IsSettled.
   bool IsSettled(ShardId shard, ReplicaId replica) const;
   // Whether the shard's replica has failed, be it closed or still running.
   bool HasFailed(ShardId shard) const;
@@ -112,6 +112,8 @@ class ReplicaTable {
 
   std::vector<Generation> GenerationsToSpare(const storage::RecoveredGroup& group) const;
   void Run(ReplicaStart start);
+  // Takes the child's empty replica out of the table, and gives `start` its term and vote.
+  std::shared_ptr<Replica> TakeOverEmpty(ReplicaStart& start);
   // Lists the running replica as failed. It closes when the result is released.
   std::shared_ptr<Replica> StopRunning(ShardId shard, const absl::Status& why);
   void Found(const sharding::ShardDescriptor& shard);

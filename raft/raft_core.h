@@ -282,6 +282,9 @@ class RaftCore {
   // Whether this member needs the snapshot. If not, its log has or will get those entries, and the
   // host may tell the sender that the transfer is finished.
   bool WouldInstall(const SnapshotMeta& meta) const;
+  // The host has learned from a snapshot's sender that this log is committed up to `index`. A
+  // leader ignores that.
+  void LearnCommit(LogIndex index);
 
   // Frees the payloads of the applied entries up to `upto`. If a peer needs them later, the core
   // issues a FetchRequest.

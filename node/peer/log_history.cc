@@ -49,6 +49,11 @@ LogHistory LogHistory::Newest(size_t terms) const {
   return newest;
 }
 
+Term LogHistory::TermAt(LogIndex index) const {
+  const TermStart* const start = Covering(index);
+  return start == nullptr ? Term() : start->term;
+}
+
 Agreement LogHistory::Compare(const LogHistory& other, LogIndex index) const {
   if (Covering(index) == nullptr || other.Covering(index) == nullptr) return Agreement::kUnknown;
   const bool differs = ContradictsUpTo(other, index) || other.ContradictsUpTo(*this, index);

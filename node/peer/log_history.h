@@ -33,6 +33,8 @@ class LogHistory {
 
   bool empty() const { return terms_.empty(); }
   LogHistory Newest(size_t terms) const;
+  // The log must reach `index`. Returns none before the first term.
+  Term TermAt(LogIndex index) const;
   // Compares the entries up to `index`, which both logs must reach.
   Agreement Compare(const LogHistory& other, LogIndex index) const;
   // Whether a term has had one leader in this log and another in that one. Raft would take their

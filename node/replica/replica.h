@@ -96,6 +96,9 @@ class Replica {
   raft::Member self() const { return shared_.self; }
   // False while the replica waits for its first snapshot.
   bool HasState() const { return shared_.applier.has_state(); }
+  // Whether it has nothing but a term and a vote.
+  bool IsEmpty() const { return !HasFailed() && shared_.core.last_index().is_none(); }
+  raft::RaftStatus RaftStatus() const { return shared_.core.Status(); }
   // Whether it only exchanges heartbeats, for which it needs no turn.
   bool IsIdle() const { return shared_.quiet_ticks >= kTicksUntilIdle; }
   bool IsLeader() const { return shared_.IsLeader(); }

@@ -37,6 +37,8 @@ SnapshotInstaller::SnapshotInstaller(ReplicaShared& shared, ReplicaRequests& req
       receiver_(
           shared.shard, shared.context,
           [this](ReceivedSnapshot snapshot) {
+            // The log may have grown since the offer.
+            CommitSharedEntries(snapshot.history, snapshot.manifest.meta.index);
             shared_.phase.HoldSnapshot(std::move(snapshot));
             shared_.RequestTurn();
           },
@@ -66,11 +68,26 @@ void SnapshotInstaller::OnOffer(const SnapshotOffer& offer) {
   } else if (!shared_.phase.holds_snapshot() && !IsNeeded(manifest->meta)) {
     answer.kind = AnswerIfNotNeeded();
   } else {
+    CommitSharedEntries(offer.history, manifest->meta.index);
     receiver_.OnOffer(offer, *manifest);
     requests_.reads().OnSnapshotOffered(manifest->meta.index);
     return;
   }
   context_.outbox.Add(offer.from.node, answer);
+  shared_.RequestTurn();
+}
+
+// One of these entries may be a split that was committed with this replica's acknowledgement. The
+// snapshot lacks the child's rows, so the split must be applied to the state that it replaces.
+void SnapshotInstaller::CommitSharedEntries(const LogHistory& sender, LogIndex snapshot) {
+  if (!shared_.phase.is_running() || shared_.IsDamaged()) return;
+  raft::RaftCore& core = shared_.core;
+  LogIndex index = std::min(core.last_index(), snapshot);
+  while (index > core.commit() && core.TermAt(index) != sender.TermAt(index)) index = index.prev();
+  // After a rollback, equal terms do not imply equal entries.
+  if (index <= core.commit() || shared_.copy_history.log.Compare(sender, index) != Agreement::kSame)
+    return;
+  core.LearnCommit(index);
   shared_.RequestTurn();
 }
 

@@ -43,6 +43,7 @@ class SnapshotInstaller {
   }
   bool IsNeeded(const raft::SnapshotMeta& meta) const;
   SnapshotAnswer::Kind AnswerIfNotNeeded() const;
+  void CommitSharedEntries(const LogHistory& sender, LogIndex snapshot);
   storage::LogRecord AdoptSnapshot();
   bool DropTables();
   void OnStateReplaced(absl::StatusOr<kv::AppliedState> applied);

@@ -255,6 +255,11 @@ bool RaftCore::Impl::WouldInstall(const SnapshotMeta& meta) const {
   return meta.index > state_.log().commit() && !state_.log().Contains({meta.index, meta.term});
 }
 
+void RaftCore::Impl::LearnCommit(LogIndex index) {
+  const Guarded guarded(*this);
+  if (!std::holds_alternative<Leader>(role_)) state_.CommitTo(index);
+}
+
 void RaftCore::Impl::Compacted(LogIndex index) {
   const Guarded guarded(*this);
   state_.CompactTo(index);

@@ -49,6 +49,7 @@ class RaftCore::Impl {
   void SnapshotFinished(const Member& to, Term term, bool ok, LogIndex meta_index);
   absl::Status SnapshotInstalled(const InstalledSnapshot& snapshot);
   bool WouldInstall(const SnapshotMeta& meta) const;
+  void LearnCommit(LogIndex index);
   void ForgetApplied(LogIndex upto) { state_.ForgetApplied(upto); }
   void SetMemoryShare(const MemoryShare& share) { state_.SetMemoryShare(share); }
   void Compacted(LogIndex index);

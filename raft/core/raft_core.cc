@@ -54,6 +54,7 @@ absl::Status RaftCore::SnapshotInstalled(const InstalledSnapshot& snapshot) {
   return impl_->SnapshotInstalled(snapshot);
 }
 bool RaftCore::WouldInstall(const SnapshotMeta& meta) const { return impl_->WouldInstall(meta); }
+void RaftCore::LearnCommit(LogIndex index) { impl_->LearnCommit(index); }
 void RaftCore::ForgetApplied(LogIndex upto) { impl_->ForgetApplied(upto); }
 void RaftCore::SetMemoryShare(const MemoryShare& share) { impl_->SetMemoryShare(share); }
 void RaftCore::Compacted(LogIndex index) { impl_->Compacted(index); }

@@ -92,7 +92,7 @@ MUTANTS = [
         expected=("CHECK failed",)),
     Mutant(
         name="child_made_twice",
-        wrong="A replica that began empty is replaced by the one that its parent's replica makes.",
+        wrong="A child that has come by a snapshot is replaced by the one that its parent makes.",
         changes=(
             Change("node/replica/split/shard_splitter.cc",
                    "  return shared_.applied.index > index || (shared_.applied.index == "
@@ -106,9 +106,8 @@ MUTANTS = [
                    "!context_.host.IsSettled(shared_.applied.last_split->child.shard, "
                    "shared_.self.replica));\n"),
             Change("node/replica_table.cc",
-                   "  if (IsSettled(child, start.raft.self.replica) || "
-                   "!starting_.emplace(child, nullptr).second) {\n",
-                   "  if (!starting_.emplace(child, nullptr).second) {\n"),
+                   "  if (IsSettled(child, start.raft.self.replica) || is_installing ||\n",
+                   "  if (is_installing ||\n"),
         ),
         expected=("heartbeat.commit", "persistence", "CHECK failed", "liveness")),
     Mutant(

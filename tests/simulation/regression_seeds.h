@@ -87,6 +87,8 @@ inline constexpr RegressionSeed kStoreRegressions[] = {
     {1799390392221, "a replica that had come by a snapshot led, and keys expired late"},
     {1799390392261, "a hung node did not report its disk to a leader that it did not know"},
     {1799390393164, "a backup asked each silent node twice, and ran out of time"},
+    {1799391549027, "the checker bounded a script's time by the loss of its connection"},
+    {1799391550696, "a snapshot replaced the state from which a child's second copy was due"},
     {215, "the empty replica of a child kept a leader whose large messages did not arrive"},
     {53320026, "the checker allowed no forbidden command in a pipeline whose replies were lost"},
     {1798702230916, "a watch waited for a lost renewal until its range had lapsed"},

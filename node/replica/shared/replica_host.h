@@ -26,15 +26,15 @@ class ReplicaHost : public ShardRouter {
   // The id of the disk that the node has now, or none while that is uncertain.
   virtual Incarnation IncarnationOf(NodeId node) const = 0;
 
-  // Whether this node has a replica of the shard, or has removed this one. A split makes the
-  // child's replica only while this is false.
+  // Whether this node has a replica of the shard, or has removed this one. This replica does not
+  // count while it is empty. A split makes the child's replica only while this is false.
   virtual bool IsSettled(ShardId shard, ReplicaId replica) const = 0;
   // Whether this node's replica of the shard is damaged, or has failed otherwise.
   virtual bool HasFailed(ShardId shard) const = 0;
   // Records a child's first state in the log, runs the child, and gives the waiting parent a turn.
-  // With `campaign`, a child without a leader asks for votes at once. The state is dropped if
-  // another replica of the child is starting.
-  virtual void RunChild(ReplicaStart start, ShardId parent, bool campaign) = 0;
+  // With `campaign`, a child without a leader asks for votes at once. Returns false, and drops the
+  // state, if the child is settled, is starting or is installing a snapshot.
+  virtual bool RunChild(ReplicaStart start, ShardId parent, bool campaign) = 0;
 
   // Whether the node has gone back in time, and its replica of the shard has yet to catch up.
   virtual bool MustAbstain(ShardId shard) const = 0;

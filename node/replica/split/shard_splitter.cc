@@ -295,7 +295,11 @@ void ShardSplitter::OnChildMade(ReplicaStart start, absl::StatusOr<Applier::Chil
                                            {"made_of", std::string(made_of)}});
   start.engine_note = std::move(child->note);
   start.state = std::move(child->state);
-  context_.host.RunChild(std::move(start), shared_.shard, /*campaign=*/shared_.IsLeader());
+  if (context_.host.RunChild(std::move(start), shared_.shard, /*campaign=*/shared_.IsLeader()))
+    return;
+  // The child's snapshot may still fail.
+  making_child_ = false;
+  copy_again_at_ = shared_.Now() + kCopyPause;
 }
 
 }  // namespace flotilla::node

@@ -352,6 +352,103 @@ TEST(NodeSplit, AParentThatStoppedForAWhileIsWaitedFor) {
   EXPECT_EQ(rig.Get(stopped, Upper(1)), "later");
 }
 
+// A snapshot of the large value takes two seconds.
+class SlowSnapshotsAtSplit : public testing::Test {
+ protected:
+  void SetUp() override {
+    rig_.StartAll();
+    ASSERT_TRUE(PutAt(rig_, kParent, Upper(), large_).error.ok());
+    ASSERT_TRUE(rig_.RunUntil([&] { return IsEverywhere(rig_, kParent); }));
+    rig_.world().RunFor(seconds(3));
+    leader_ = rig_.LeaderOf();
+    second_ = leader_ % 3 + 1;
+    third_ = second_ % 3 + 1;
+  }
+
+  raft::RaftStatus RaftOf(uint64_t id, ShardId shard = kParent) {
+    return StatusOf(rig_, id, shard).value_or(ReplicaStatus()).raft;
+  }
+  void Block(uint64_t from, uint64_t to, bool blocked) {
+    rig_.network().Block(rig_.machine(from).node(), rig_.machine(to).node(), blocked);
+  }
+  void PutMany() {
+    for (int i = 0; i < 40; ++i) ASSERT_TRUE(PutAt(rig_, kParent, Lower(i), "low").error.ok());
+  }
+
+  NodeRig rig_{9, 3, 3, [](NodeOptions& options) {
+                 options.flush_log_entries = 10;
+                 options.compact_log_entries = 5;
+                 options.raft.entry_cache_bytes = 4096;
+                 options.snapshot_chunk_bytes = 10'000;
+                 options.snapshot_bytes_per_second = 100'000;
+               }};
+  const std::string large_ = std::string(200'000, 'v');
+  uint64_t leader_ = 0;
+  uint64_t second_ = 0;
+  uint64_t third_ = 0;
+};
+
+TEST_F(SlowSnapshotsAtSplit, AMemberThatAcknowledgedTheSplitMakesTheChildBeforeASnapshot) {
+  rig_.Kill(third_);
+  rig_.world().RunFor(seconds(15));
+  PutMany();
+  // The second member acknowledges the split and later entries, but never hears of their commit.
+  const LogIndex split = RaftOf(leader_).last_index.next();
+  rig_.node(leader_)->SplitShard(kParent, {.child = kChild, .at = kMiddle, .shard_version = 1},
+                                 [](const absl::Status&) {});
+  ASSERT_TRUE(rig_.RunUntil([&] { return RaftOf(leader_).last_index == split; }));
+  rig_.network().SetLink(rig_.machine(second_).node(), rig_.machine(leader_).node(),
+                         {.delay_min = milliseconds(200)});
+  for (int i = 0; i < 15; ++i) rig_.Write(leader_, PutCommand(Lower(), "next"), milliseconds(10));
+  const LogIndex last = RaftOf(second_).last_index;
+  ASSERT_GT(last.value(), split.value() + 10);
+  Block(leader_, second_, true);
+  ASSERT_TRUE(rig_.RunUntil([&] { return RaftOf(leader_).applied >= last; }));
+  ASSERT_LT(RaftOf(second_).commit, split);
+  rig_.Kill(second_);
+  Block(leader_, second_, false);
+  rig_.world().RunFor(milliseconds(200));
+
+  // The third member skips the split, and the leader dies before it has sent the child.
+  rig_.Start(third_);
+  ASSERT_TRUE(rig_.RunUntil([&] { return RaftOf(third_).applied > split; }));
+  PutMany();
+  ASSERT_TRUE(RaftOf(third_, kChild).applied.is_none());
+  rig_.Kill(leader_);
+  rig_.Start(second_);
+  const int snapshots = rig_.logged().Count("snapshot_installed");
+  ASSERT_TRUE(rig_.RunUntil([&] {
+    return IsEverywhere(rig_, kChild, {second_, third_}) &&
+           IsEverywhere(rig_, kParent, {second_, third_});
+  }));
+  EXPECT_GE(rig_.logged().Count("snapshot_installed"), snapshots + 2);
+  EXPECT_EQ(rig_.Get(third_, Upper()), large_);
+}
+
+TEST_F(SlowSnapshotsAtSplit, AParentThatResumesFillsTheEmptyChildAndKeepsItsVote) {
+  rig_.FailEngines(third_, absl::DataLossError("a read has failed"));
+  ASSERT_TRUE(PutAt(rig_, kParent, Lower(), "low").error.ok());
+  ASSERT_TRUE(rig_.RunUntil([&] { return StatusOf(rig_, third_, kParent)->failed; }));
+  ASSERT_TRUE(SplitInTheMiddle(rig_));
+  ASSERT_TRUE(PutAt(rig_, kParent, Lower(), "newer").error.ok());
+  ASSERT_TRUE(rig_.RunUntil([&] { return StatusOf(rig_, third_, kChild).has_value(); }));
+  rig_.Kill(leader_);
+  ASSERT_TRUE(rig_.RunUntil([&] { return rig_.LeaderOf(kChild) == second_; }));
+  rig_.Kill(second_);
+  const raft::RaftStatus empty = RaftOf(third_, kChild);
+  ASSERT_TRUE(empty.applied.is_none());
+  ASSERT_EQ(empty.vote, ReplicaId(second_));
+
+  rig_.FailEngines(third_, absl::OkStatus());
+  ASSERT_TRUE(
+      rig_.RunUntil([&] { return !RaftOf(third_, kChild).applied.is_none(); }, seconds(60)));
+  EXPECT_EQ(RaftOf(third_, kChild).term, empty.term);
+  EXPECT_EQ(RaftOf(third_, kChild).vote, empty.vote);
+  rig_.Start(leader_);
+  ASSERT_TRUE(rig_.AwaitLeader(kChild));
+  EXPECT_EQ(rig_.Get(third_, Upper()), large_);
+}
+
 TEST(NodeSplit, WhatIsNotOwnedGoesByItself) {
   NodeRig rig(5);
   rig.StartAll();
