@@ -30,7 +30,10 @@ class ShardClock {
   }
   // The receiver counts from now on. As the next leader, it would lose the time since the last
   // entry.
-  void OnSnapshotSent(MonoTime now) { wants_tick_ = now - counted_until_ > kNegligibleLoss; }
+  void OnSnapshotSent(MonoTime now) {
+    FLOTILLA_LIMIT(Duration, kNegligibleLoss, 100ms, 10ms);
+    wants_tick_ = now - counted_until_ > kNegligibleLoss;
+  }
 
   kv::Elapsed ElapsedAt(MonoTime now) const {
     return {.measured_ms = Millis(now - counted_until_), .outage_ms_max = Millis(outage_max_)};
@@ -55,8 +58,6 @@ class ShardClock {
   }
 
  private:
-  static constexpr Duration kNegligibleLoss = std::chrono::milliseconds(100);
-
   static uint64_t Millis(Duration time) { return time / std::chrono::milliseconds(1); }
 
   MonoTime counted_until_;
