@@ -18,6 +18,7 @@ import signal
 import statistics
 import subprocess
 import sys
+import tempfile
 import threading
 import time
 
@@ -143,9 +144,8 @@ class Results:
             partial.replace(RESULTS)
 
 
-def try_all(mutants, seeds):
+def try_all(mutants, seeds, planter):
     """Tries one mutant on each core. Yields (mutant, result, known)."""
-    planter = Planter()
     results = Results(seeds)
     known_seeds = KnownSeeds(ROOT / "tests" / "mutants" / "seeds.txt",
                              {mutant.name for mutant in catalogue.all_mutants()}, WORK)
@@ -232,10 +232,11 @@ def main():
     subprocess.run([ROOT / "scripts" / "build", "release", SIMULATE, UNIT_TESTS], check=True)
     WORK.mkdir(parents=True, exist_ok=True)
     rows = []
-    for mutant, result, known in try_all(mutants, seeds):
-        rows.append((mutant, result))
-        print(f"[{len(rows)}/{len(mutants)}] {mutant.name} ... {describe(mutant, result)}"
-              f"{' (known)' if known else ''}", flush=True)
+    with tempfile.TemporaryDirectory(dir=WORK) as scratch:
+        for mutant, result, known in try_all(mutants, seeds, Planter(pathlib.Path(scratch))):
+            rows.append((mutant, result))
+            print(f"[{len(rows)}/{len(mutants)}] {mutant.name} ... {describe(mutant, result)}"
+                  f"{' (known)' if known else ''}", flush=True)
     rows.sort(key=lambda row: mutants.index(row[0]))
     print_table(rows)
     total = summary(rows)

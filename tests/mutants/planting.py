@@ -4,10 +4,14 @@ Compiling a whole unity group for each mutant would take ten times as long as co
 source. So the changed source is linked in front of its unchanged group, and the linker takes the
 first definition of each function. The group is compiled once more for this, with calls that go
 through the linker's symbols instead of being inlined.
+
+Most of a source's time goes into the templates of its headers. Unlike GCC, clang can precompile
+those, so it compiles the changed source.
 """
 
 import functools
 import json
+import re
 import shlex
 import shutil
 import subprocess
@@ -20,6 +24,8 @@ BUILD = sources.BUILD
 SIMULATE = "bin/simulate"
 UNIT_TESTS = "tests/simulation/simulation_test"
 REPLACEABLE = ("-O1", "-g0", "-w", "-fsemantic-interposition", "-fvisibility=default")
+# GCC has sized deallocation by default, and the layout of a type in Abseil depends on it.
+CLANG = (sources.llvm_tool("clang++", 16), "-O1", "-w", "-fPIC", "-fsized-deallocation")
 
 
 class Failure(Exception):
@@ -53,15 +59,39 @@ def changed_texts(mutant):
 class Planter:
     """Thread-safe, if each mutant has its own directory."""
 
-    def __init__(self):
-        self.groups = {path: source.group for path, source in sources.compiled_sources().items()}
+    def __init__(self, scratch):
+        self.scratch = scratch
+        self.sources = sources.compiled_sources()
+        self.groups = {path: source.group for path, source in self.sources.items()}
         self.compilers = {entry["file"]: shlex.split(entry["command"].split(" -o ")[0])
                           for entry in json.loads((BUILD / "compile_commands.json").read_text())}
         self.locks = {group: threading.Lock() for group in self.compilers}
+        self.precompiled = {}
 
-    def compile(self, source, group, output, *flags):
-        check_output([ROOT / "cmake" / "cached-compile", ROOT, "ccache", *self.compilers[group],
-                      *REPLACEABLE, *flags, "-o", output, "-c", source])
+    def compile_group(self, group, output, *flags):
+        with self.locks[group]:
+            check_output([ROOT / "cmake" / "cached-compile", ROOT, "ccache", *self.compilers[group],
+                          *REPLACEABLE, *flags, "-o", output, "-c", group])
+        return output
+
+    def precompile(self, source):
+        """Returns a precompiled header with all headers of ours that the group includes."""
+        with self.locks[source.group]:
+            if source.group not in self.precompiled:
+                text = "".join((ROOT / path).read_text()
+                               for path, group in self.groups.items() if group == source.group)
+                header = self.scratch / f"{list(self.compilers).index(source.group)}.h"
+                header.write_text("".join(re.findall(r'^#include ".*\n', text, re.MULTILINE)))
+                check_output([*CLANG, *source.flags, "-fpch-instantiate-templates",
+                              "-x", "c++-header", header, "-o", f"{header}.pch"])
+                self.precompiled[source.group] = f"{header}.pch"
+            return self.precompiled[source.group]
+
+    def compile_changed(self, path, directory, changes_headers):
+        source, output = self.sources[path], directory / f"{path}.o"
+        headers = (("-iquote", directory) if changes_headers
+                   else ("-include-pch", self.precompile(source)))
+        check_output([*CLANG, *source.flags, *headers, "-o", output, "-c", directory / path])
         return output
 
     def link(self, mutant, program, directory):
@@ -71,18 +101,17 @@ class Planter:
         for path, text in texts.items():
             (directory / path).parent.mkdir(parents=True, exist_ok=True)
             (directory / path).write_text(text)
-        overlay = ("-iquote", directory)
-        objects = [self.compile(directory / path, self.groups[path], directory / f"{path}.o",
-                                *overlay) for path in texts if path in self.groups]
+        changes_headers = any(path not in self.groups for path in texts)
+        objects = [self.compile_changed(path, directory, changes_headers)
+                   for path in texts if path in self.groups]
         commands = build_commands(program)
         linked = {command.split()[-1] for command in commands}
         with_header = {group for path, group in self.groups.items()
                        if group in linked and not sources.includes(path).isdisjoint(texts)}
         with_source = {self.groups[path] for path in texts if path in self.groups}
         for number, group in enumerate(sorted(with_header | with_source)):
-            with self.locks[group]:
-                objects.append(self.compile(group, group, directory / f"{number}.o",
-                                            *(overlay if group in with_header else ())))
+            overlay = ("-iquote", directory) if group in with_header else ()
+            objects.append(self.compile_group(group, directory / f"{number}.o", *overlay))
         linker, *arguments = shlex.split(commands[-1].split(" && ")[1])
         arguments[arguments.index("-o") + 1] = directory / "program"
         check_output([linker, "-Wl,--allow-multiple-definition,--strip-debug", *objects,
