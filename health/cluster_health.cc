@@ -196,10 +196,18 @@ class HealthCheck {
     return answer != nullptr && (answer->disk_full || !answer->disk_write_error.empty());
   }
 
+  // The answer is uncertain, because part of the snapshot may be on the disk already.
+  bool MayLackRoomFor(const ShardStatus& shard, uint64_t node) const {
+    const NodeStatus* const answer = AnswerOf(node);
+    return answer != nullptr && answer->resources.has_value() &&
+           answer->resources->disk_free_bytes < shard.bytes;
+  }
+
   void ExamineShard(const ShardStatus& shard) {
     uint64_t voters = 0;
     uint64_t live = 0;
     uint64_t in_repair = 0;
+    uint64_t in_snapshot = 0;
     // A voter that waits for a snapshot cannot stand in for another yet. One on a full disk refuses
     // snapshots, so it may never be able to.
     std::set<uint64_t> able;
@@ -208,8 +216,11 @@ class HealthCheck {
       ++voters;
       if (IsLiveVoter(replica, shard)) {
         ++live;
-        if (replica.state != "snapshot" && !RefusesWrites(replica.node_id))
+        if (replica.state == "snapshot") {
+          ++in_snapshot;
+        } else if (!RefusesWrites(replica.node_id)) {
           able.insert(replica.node_id);
+        }
       }
       if (VotesDuringRepair(replica, shard)) ++in_repair;
       ExamineVoter(replica, shard);
@@ -220,7 +231,7 @@ class HealthCheck {
     const uint64_t reliable = links_.CountLinked(able);
     Tolerate(reliable >= majority ? reliable - majority : 0);
     // A cluster keeps serving while its metadata shard is down.
-    const bool serves = has_majority && shard.leader_node_id != 0;
+    const bool serves = live - in_snapshot + in_repair >= majority && shard.leader_node_id != 0;
     if (!serves && shard.shard_id != 0) unavailable_ = true;
     remedies_[shard.shard_id] = RemedyForFailure(shard, has_majority);
     const uint64_t wanted = WantedVoters(shard);
@@ -246,7 +257,10 @@ class HealthCheck {
     const bool live = IsLiveVoter(replica, shard);
     if (live && replica.state == "snapshot") {
       AddOfShard(shard.shard_id, "replica_lagging", replica.node_id,
-                 "the replica" + on + " is receiving a snapshot");
+                 "the replica" + on +
+                     (MayLackRoomFor(shard, replica.node_id)
+                          ? " needs a snapshot that may not fit on its disk; free some space there"
+                          : " is receiving a snapshot"));
     } else if (live && replica.lag.value_or(0) > kLagEntriesMax) {
       AddOfShard(shard.shard_id, "replica_lagging", replica.node_id,
                  "the replica" + on + " is more than " + std::to_string(kLagEntriesMax) +

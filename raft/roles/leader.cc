@@ -181,10 +181,13 @@ std::vector<PeerProgress> Leader::Peers() const {
   std::vector<PeerProgress> peers;
   for (const Peer& peer : peers_) {
     const Progress& progress = peer.progress;
+    // A peer that refuses its snapshot spends nearly all its time between two attempts.
+    const bool snapshot_pending =
+        progress.state() == Progress::State::kSnapshot ||
+        (progress.heard_lately() && progress.next() < state_.log().first_index());
     peers.push_back({progress.member(), state_.configuration().IsVoter(progress.member().replica),
-                     progress.match(), progress.heard_lately(),
-                     progress.state() == Progress::State::kSnapshot, progress.applied(),
-                     progress.lacks_state()});
+                     progress.match(), progress.heard_lately(), snapshot_pending,
+                     progress.applied(), progress.lacks_state()});
   }
   return peers;
 }

@@ -165,6 +165,7 @@ TEST(RaftSnapshot, SnapshotFailureIsTriedAgainAfterAHeartbeat) {
   core->SnapshotFinished(MemberNumber(3), Term(1), false, LogIndex(0));
   core.Settle();
   EXPECT_THAT(core.snapshots(), SizeIs(1));
+  EXPECT_TRUE(core->Status().peers[1].snapshot_pending) << "also between two attempts";
   core.Receive(3, 1, HeartbeatResponse{});
   core.Tick();
   core.Settle();

@@ -230,6 +230,22 @@ TEST_F(ClusterHealthTest, LaggingAndFailedReplicasAreNamed) {
                           "shard 2: 2 of 3 voters up"));
 }
 
+TEST_F(ClusterHealthTest, ASnapshotThatMayNotFitIsNamed) {
+  cluster_.nodes[0].replicas[0].members[1].snapshot_pending = true;
+  cluster_.nodes[0].replicas[0].engine_bytes = 100 << 20;
+  cluster_.nodes[1].resources = NodeResources{.disk_free_bytes = 80 << 20};
+  EXPECT_THAT(Problems(),
+              ElementsAre("shard 1: the replica on node 2 needs a snapshot that may not "
+                          "fit on its disk; free some space there"));
+}
+
+TEST_F(ClusterHealthTest, AShardWhoseMajorityWaitsForASnapshotIsUnavailable) {
+  cluster_.nodes[0].replicas[0].members[1].snapshot_pending = true;
+  EXPECT_EQ(cluster_.health().state, "degraded");
+  cluster_.nodes[0].replicas[0].members[2].snapshot_pending = true;
+  EXPECT_EQ(cluster_.health().state, "unavailable");
+}
+
 TEST_F(ClusterHealthTest, DamagedReplicasOnFullDisksMakeNoMajority) {
   for (const size_t node : {1, 2}) cluster_.nodes[node].replicas[0].failure = "checksum mismatch";
   EXPECT_EQ(cluster_.health().state, "degraded");
