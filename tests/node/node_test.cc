@@ -261,6 +261,27 @@ TEST(Node, WritesNeedAMajorityWithSpace) {
   EXPECT_EQ(put_with_free_bytes(1, 1 << 30), Reason::kNone);
 }
 
+TEST(Node, AVoterThatAcknowledgesNothingIsNoPartOfAMajorityWithSpace) {
+  for (const bool hangs : {true, false}) {
+    NodeRig rig(15);
+    rig.StartAll();
+    ASSERT_TRUE(rig.AwaitLeader());
+    const uint64_t leader = rig.LeaderOf();
+    const uint64_t stuck = leader % 3 + 1;
+    if (hangs) {
+      rig.machine(stuck).disk().Hang();
+    } else {
+      rig.network().LimitSize(rig.machine(leader).node(), rig.machine(stuck).node(), {5'000});
+    }
+    ASSERT_TRUE(rig.Put(leader, "k", std::string(10'000, 'v')).error.ok());
+    simulation::SimDisk& disk = rig.machine(stuck % 3 + 1).disk();
+    disk.SetCapacity(disk.UsedBytes() + (48 << 20));
+    rig.world().RunFor(std::chrono::milliseconds(2'500));
+    EXPECT_EQ(rig.Put(leader, "k", "v").error.reason, Reason::kDiskFull) << hangs;
+    EXPECT_TRUE(rig.Write(leader, {.operation = kv::Delete{.key = "k"}}).error.ok());
+  }
+}
+
 TEST(Node, ALeaderWithSpaceRewritesNoValuesOnFullFollowers) {
   NodeRig rig(15);
   rig.StartAll();
@@ -283,6 +304,9 @@ TEST(Node, ALeaderWithSpaceRewritesNoValuesOnFullFollowers) {
   EXPECT_EQ(run({"srem", "set", large}), Reason::kDiskFull);
   EXPECT_EQ(run({"expire", "small", "500"}), Reason::kNone);
   EXPECT_EQ(run({"del", "large"}), Reason::kNone);
+  const kv::redis::Call reads{.commands = std::vector(1'000, kv::redis::Words{"exists", "small"}),
+                              .is_transaction = true};
+  EXPECT_EQ(rig.Write(leader, {.operation = reads}).error.reason, Reason::kNone);
 }
 
 TEST(Node, AFullDiskTakesTheExpiriesThatFreeSpace) {

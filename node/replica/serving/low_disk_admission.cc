@@ -6,6 +6,7 @@
 #include <utility>
 #include <variant>
 
+#include "base/limit.h"
 #include "kv/redis/rewritten_bytes.h"
 #include "node/api/errors.h"
 
@@ -92,6 +93,16 @@ Error DiskFullBecause(std::string message) {
 
 }  // namespace
 
+void LowDiskAdmission::Tick() {
+  FLOTILLA_LIMIT(Duration, kBetweenCommitSamples, 1s, 500ms);
+  if (!shared_.IsLeader()) {
+    older_commit_ = newer_commit_ = LogIndex();
+  } else if (shared_.Now() >= next_sample_at_) {
+    older_commit_ = std::exchange(newer_commit_, shared_.core.commit());
+    next_sample_at_ = shared_.Now() + kBetweenCommitSamples;
+  }
+}
+
 bool LowDiskAdmission::IsInForce() const {
   return context_.LacksSpace() || shared_.applier.waits_for_space() ||
          context_.node.disk_health.has_peer_without_space();
@@ -132,16 +143,23 @@ Error LowDiskAdmission::Refusal() const {
 // A write would then commit only out of a follower's reserve, which deletes need.
 bool LowDiskAdmission::LacksMajorityWithSpace() const {
   const std::vector<raft::Member>& voters = shared_.core.configuration().voters;
-  size_t full = 0;
-  size_t with_space = 0;
-  for (const raft::Member& voter : voters) {
-    if (context_.node.disk_health.LacksSpaceOn(voter.node)) {
-      ++full;
-    } else if (voter == shared_.self || context_.host.CanAsk(voter.node)) {
-      ++with_space;
-    }
-  }
-  return full > 0 && with_space <= voters.size() / 2;
+  const auto is_full = [this](const raft::Member& member) {
+    return context_.node.disk_health.LacksSpaceOn(member.node);
+  };
+  if (!shared_.IsLeader() || std::ranges::none_of(voters, is_full)) return false;
+  const std::vector<raft::PeerProgress> peers = shared_.core.Status().peers;
+  const auto takes_writes = [&](const raft::Member& voter) {
+    const auto peer = std::ranges::find(peers, voter, &raft::PeerProgress::member);
+    return voter == shared_.self || (!is_full(voter) && peer != peers.end() && KeepsUp(*peer));
+  };
+  return std::cmp_less_equal(std::ranges::count_if(voters, takes_writes), voters.size() / 2);
+}
+
+// The last condition covers the causes that nobody reports, such as a link that drops appends.
+bool LowDiskAdmission::KeepsUp(const raft::PeerProgress& peer) const {
+  const NodeId node = peer.member.node;
+  return context_.host.CanAsk(node) && !context_.node.disk_health.IsStalledOn(node) &&
+         !peer.snapshot_pending && peer.match >= older_commit_;
 }
 
 bool LowDiskAdmission::TakeRoomToAppend(const raft::Message& message) {
@@ -162,8 +180,11 @@ void LowDiskAdmission::Admit(PendingWrite write, kv::LazyCommand& command) {
   if (!IsFull()) return queue_(std::move(write), command);
   absl::StatusOr<kv::Command>& decoded = command.Decoded();
   if (!decoded.ok()) return queue_(std::move(write), command);
+  uint64_t bytes = BytesOfLongOperands(*decoded, shared_.applied.limits);
   if (kv::OnlyReads(decoded->operation)) {
-    std::optional<Error> refusal = TakeRoomToRewrite(View(write.request.command).size());
+    // Full followers take the rest of such a request at their own pace, as they take deletes.
+    if (context_.space.is_low()) bytes = View(write.request.command).size();
+    std::optional<Error> refusal = TakeRoomToRewrite(bytes);
     if (refusal.has_value()) return write.Answer({.error = *std::move(refusal), .result = {}});
     decoded->identity = {};
     write.request.command = MakeBytes(kv::EncodeCommand(*decoded));
@@ -176,7 +197,6 @@ void LowDiskAdmission::Admit(PendingWrite write, kv::LazyCommand& command) {
     std::optional<Error> refusal = TakeRoomToRewrite(kAsSmallAsADelete + 1);
     if (refusal.has_value()) return write.Answer({.error = *std::move(refusal), .result = {}});
   }
-  uint64_t bytes = BytesOfLongOperands(*decoded, shared_.applied.limits);
   if (calls.empty()) {
     std::optional<Error> refusal = TakeRoomToRewrite(bytes);
     if (refusal.has_value()) return write.Answer({.error = *std::move(refusal), .result = {}});

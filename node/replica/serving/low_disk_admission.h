@@ -25,6 +25,7 @@ class LowDiskAdmission {
   LowDiskAdmission(ReplicaShared& shared, Queue queue, Read read)
       : shared_(shared), queue_(std::move(queue)), read_(std::move(read)) {}
 
+  void Tick();
   // Whether a leader must pass its writes through Refuse and Admit.
   bool IsInForce() const;
   std::optional<Error> Refuse(kv::LazyCommand& command) const;
@@ -42,6 +43,8 @@ class LowDiskAdmission {
   bool IsFull() const;
   Error Refusal() const;
   bool LacksMajorityWithSpace() const;
+  // Whether the peer can be expected to acknowledge a new entry soon.
+  bool KeepsUp(const raft::PeerProgress& peer) const;
   // Adds what the calls would write again to `bytes`, and queues the write if there is room.
   void MeasureRewrites(PendingWrite write, std::vector<kv::redis::Call> calls, uint64_t bytes);
 
@@ -50,6 +53,10 @@ class LowDiskAdmission {
   const Queue queue_;
   const Read read_;
   bool was_full_ = false;
+  // This leader's commit index at the last two samples. Both are none on a follower.
+  LogIndex older_commit_;
+  LogIndex newer_commit_;
+  MonoTime next_sample_at_;
 };
 
 }  // namespace flotilla::node

@@ -180,6 +180,7 @@ void ReplicaRequests::WakeWaiters(const std::vector<std::string>& deleted_keys) 
 
 void ReplicaRequests::Tick() {
   writes_.Tick();
+  low_disk_.Tick();
   load_.Tick(shared_.Now());
   meter_.set_samples(context_.node.settings.split_load > 0);
   meter_.Tick(shared_.Now(), CurrentLeaderTerm());

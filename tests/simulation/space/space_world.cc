@@ -51,6 +51,8 @@ class SpaceWorld {
   void CheckRecovery();
   void AwaitWell();
 
+  // Machine 0 then hangs, machine 1 has space, and clients fill machine 2.
+  bool HangsOneDisk() const { return plan_.fault == Fault::kClientsFill && plan_.spares_one_disk; }
   // The other program takes what is free now.
   void TakeFreeSpace();
   void KeepTakingFreeSpace();
@@ -192,7 +194,11 @@ void SpaceWorld::KeepTakingFreeSpace() {
 // Clients go on writing until they are refused.
 void SpaceWorld::FillDisks() {
   if (plan_.fault == Fault::kClientsFill) {
-    for (NodeIndex node = 0; node < kFilledNodes; ++node) {
+    if (HangsOneDisk()) {
+      host_.machine(0).disk().Hang();
+      world_.RunFor(std::chrono::seconds(10));
+    }
+    for (NodeIndex node = HangsOneDisk() ? 2 : 0; node < kFilledNodes; ++node) {
       SimDisk& disk = host_.machine(node).disk();
       disk.SetCapacity(disk.UsedBytes() + plan_.min_free_bytes);
     }
@@ -333,6 +339,10 @@ void SpaceWorld::CheckRecovery() {
   std::vector<kv::Operation> puts;
   for (int key = 0; key < 64; ++key) puts.emplace_back(kv::Put{absl::StrCat("probe/", key), "x"});
   Perform("writes after the deletes", std::move(puts));
+  if (HangsOneDisk()) {
+    host_.machine(0).Kill();
+    host_.Start(0);
+  }
   AwaitWell();
   CheckKey(0, /*exists=*/false);
   CheckKey(1, /*exists=*/true);
