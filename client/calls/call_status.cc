@@ -74,7 +74,9 @@ Status TimeoutStatus(const PendingCall& call, std::string_view endpoints) {
     fields.message = "no node answered in time";
   } else if (last.ok() || fields.outcome == Outcome::kUnknown) {
     fields.code = StatusCode::kDeadlineExceeded;
-    fields.reason = last.ok() ? "DEADLINE_EXCEEDED" : last.reason();
+    // A conflict promises that nothing was applied, but a later try may have been.
+    const bool keeps_reason = !last.ok() && last.reason() != reason::kTxnConflict;
+    fields.reason = keeps_reason ? last.reason() : "DEADLINE_EXCEEDED";
     fields.message = "no answer in time";
   } else if (last.reason() == ToString(Reason::kWrongShard)) {
     // None of the nodes asked could route the call to the shard's leader.

@@ -63,6 +63,15 @@ TEST_F(CoreTxnTest, ConflictsUntilTheTimeoutApplyNothing) {
   EXPECT_EQ(batch->status().outcome(), Outcome::kNotApplied);
 }
 
+TEST_F(CoreTxnTest, AConflictIsNotTheReasonOnceALaterTryMayHaveBeenApplied) {
+  ASSERT_TRUE(Run(Put{"a", "v"})->ok());
+  cluster_.RefuseNext(Conflict());
+  cluster_.before_execute = [&](const Received&) { cluster_.LoseNextReply(); };
+  const auto batch = Run(Batch{{Mutation::Delete("a")}}, milliseconds(80));
+  EXPECT_EQ(batch->status().outcome(), Outcome::kUnknown);
+  EXPECT_EQ(batch->status().reason(), "DEADLINE_EXCEEDED");
+}
+
 TEST_F(CoreTxnTest, ACallThatWaitsAtALockIsNotSilence) {
   ASSERT_TRUE(Run(Put{"a", "v"})->ok());
   const size_t map_requests = cluster_.map_requests();
