@@ -55,6 +55,7 @@ flotilla_library(client_core
     routing/node_link.cc
     routing/node_set.cc
     routing/route_table.cc
+    shell/handles/continuations.cc
     shell/handles/coordination_client.cc
     shell/handles/coordinator.cc
     shell/handles/lease_state.cc
@@ -112,6 +113,7 @@ flotilla_library(client_core
     routing/node_set.h
     routing/route_table.h
     shell/handles/blocking.h
+    shell/handles/continuations.h
     shell/handles/coordinator.h
     shell/handles/forks.h
     shell/handles/grpc_poll_set.h
@@ -166,6 +168,7 @@ flotilla_library(client
     shell/handshake_probe.cc
     shell/login.cc
     shell/node_contact.cc
+    shell/running_client.cc
     shell/upgrade.cc
   HEADERS
     shell/any_node.h
@@ -178,6 +181,7 @@ flotilla_library(client
     shell/known_cluster.h
     shell/login.h
     shell/node_contact.h
+    shell/running_client.h
     shell/secret_line.h
     shell/stream_event.h
   DEPS

@@ -56,6 +56,7 @@ class ClientCore final : private NodeLink::Owner {
 
   // The endpoints of the options, and then those of the nodes that shard maps have named.
   std::vector<std::string> KnownEndpoints() const { return state_.nodes.Endpoints(); }
+  void AddEndpoint(const std::string& endpoint) { state_.nodes.Add(endpoint); }
   // Fetches a shard map although no call needs one. Gives up after some seconds.
   void DiscoverNodes();
 

@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "base/posix/posix_clock.h"
 #include "client/shell/handles/blocking.h"
+#include "client/shell/handles/continuations.h"
 #include <grpc/support/time.h>
 
 namespace flotilla::client {
@@ -21,6 +22,8 @@ constexpr int kEventsPerTurn = 64;
 constexpr int kSkippedPollsMax = 4;
 // A parked thread resumes once no caller has run the loop for this long.
 constexpr Duration kLongestParking = std::chrono::milliseconds(50);
+// How long Stop lets continuations start further calls.
+constexpr Duration kLastCallsTime = std::chrono::milliseconds(250);
 // How long Stop waits for cancelled operations.
 constexpr Duration kDrainTime = std::chrono::milliseconds(200);
 
@@ -58,10 +61,7 @@ void GrpcEventLoop::Start() {
 }
 
 void GrpcEventLoop::Stop(Task last) {
-  Post([this, last = std::move(last)]() mutable {
-    last();
-    stopping_ = true;
-  });
+  Post([this, last = std::move(last)]() mutable { last_ = std::move(last); });
   thread_.join();
   // The caller shuts the queue down, rather than the loop's thread: Post may still be about to set
   // the alarm after `last` has run, and gRPC aborts if the queue is shut down by then.
@@ -133,15 +133,28 @@ void GrpcEventLoop::Cancel(TimerId timer) {
 
 void GrpcEventLoop::Run() {
   const internal::ScopedNoWaiting no_waiting;
-  while (!stopping_) {
+  const ScopedEventLoop running(*this);
+  while (true) {
     wanted_.store(false);
     turn_();
     RunPosted();
     RunTimers();
-    if (stopping_) return;
+    if (last_ != nullptr) return FinishWork();
     std::exchange(may_park_, false) ? Park() : Poll();
   }
 }
+
+void GrpcEventLoop::FinishWork() {
+  const MonoTime limit = clock_.Now() + kLastCallsTime;
+  while (wanted_.exchange(false)) {
+    if (clock_.Now() >= limit) ScopedEventLoop::DiscardContinuations();
+    turn_();
+    RunPosted();
+  }
+  std::exchange(last_, nullptr)();
+}
+
+bool GrpcEventLoop::IsCurrent() const { return ScopedEventLoop::current() == this; }
 
 void GrpcEventLoop::Park() {
   MutexLock lock(mu_);
@@ -167,6 +180,7 @@ bool GrpcEventLoop::RunOnThisThread(absl::FunctionRef<void()> start,
     borrower_ = std::this_thread::get_id();
     was_borrowed_ = true;
   }
+  const ScopedEventLoop running(*this);
   start();
   while (!is_done()) {
     wanted_.store(false);

@@ -42,10 +42,13 @@ class GrpcEventLoop final : public Executor {
   ~GrpcEventLoop() override;
 
   void Start();
-  // Runs `last` on the loop's thread, then stops and joins the thread. After `last`, every
-  // operation that holds a tag must be cancelled. It may complete on any thread after the loop is
-  // gone.
+  // Runs turns and tasks until none is wanted, then `last`, and joins the thread. Continuations
+  // that keep starting each other are discarded after a while. After `last`, every operation that
+  // holds a tag must be cancelled. It may complete on any thread after the loop is gone.
   void Stop(Task last);
+
+  // Whether the calling thread runs this loop at the moment. Thread-safe.
+  bool IsCurrent() const;
 
   // Makes a turn happen soon. Cheap while the thread is busy.
   void Wake();
@@ -74,6 +77,7 @@ class GrpcEventLoop final : public Executor {
   };
 
   void Run();
+  void FinishWork();
   void Park();
   void Recall() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void Drain();
@@ -89,7 +93,7 @@ class GrpcEventLoop final : public Executor {
   int skipped_polls_ = 0;
   std::unique_ptr<grpc::CompletionQueue> queue_ = std::make_unique<grpc::CompletionQueue>();
   std::thread thread_;
-  bool stopping_ = false;  // on the thread
+  Task last_;  // on the thread; set once it stops
 
   // Wake: the waker sets wanted_ and then looks at sleeping_, the sleeper the other way round, so
   // that at least one of them sees the other.

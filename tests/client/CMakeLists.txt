@@ -44,6 +44,7 @@ flotilla_test(client
 # What goes through gRPC.
 flotilla_test(client_grpc
   SOURCES
+    callbacks_test.cc
     client_test.cc
     event_loop_test.cc
     fake_server.cc

@@ -1,6 +1,7 @@
 #include "flotilla/future.h"
 
 #include <memory>
+#include <stdexcept>
 #include <string>
 #include <thread>
 #include <utility>
@@ -148,6 +149,52 @@ TEST(FutureDeathTest, MisuseIsReported) {
         promise.set(2);
       },
       "filled twice");
+}
+
+Future<int> CountDown(int left, Future<int> first) {
+  return first.then([left](int value) {
+    return left == 0 ? MakeReadyFuture(value) : CountDown(left - 1, MakeReadyFuture(value + 1));
+  });
+}
+
+TEST(Future, ContinuationsMayStartEachOtherWithoutLimit) {
+  constexpr int kSteps = 200'000;
+  EXPECT_EQ(CountDown(kSteps, MakeReadyFuture(0)).get(), kSteps);
+}
+
+int WaitInContinuations(int depth) {
+  if (depth == 0) return 0;
+  return MakeReadyFuture(1)
+      .then([=](int one) { return one + WaitInContinuations(depth - 1); })
+      .get();
+}
+
+TEST(Future, AContinuationThatWasPostponedRunsWhenItIsAwaited) {
+  EXPECT_EQ(WaitInContinuations(50), 50);
+}
+
+int Throw(int /*unused*/) { throw std::runtime_error("the program's own words"); }
+
+TEST(Future, AnExceptionSkipsLaterContinuationsAndReachesGet) {
+  Promise<int> promise;
+  Future<void> last = promise.future()
+                          .then([](int value) { return MakeReadyFuture(value).then(Throw); })
+                          .then([](int) { ADD_FAILURE(); })
+                          .then([] { ADD_FAILURE(); });
+  promise.set(1);
+  EXPECT_THROW(last.get(), std::runtime_error);
+}
+
+TEST(Future, AnExceptionReachesThePromiseThatItsContinuationHolds) {
+  Promise<int> held;
+  Future<int> future = held.future();
+  (void)MakeReadyFuture(1).then(
+      [held = std::move(held)](int value) mutable { held.set(Throw(value)); });
+  EXPECT_THROW(future.get(), std::runtime_error);
+}
+
+TEST(FutureDeathTest, AnExceptionThatNobodyReadsEndsTheProcessWithItsMessage) {
+  EXPECT_DEATH((void)MakeReadyFuture(1).then(Throw).then([](int) {}), "the program's own words");
 }
 
 }  // namespace

@@ -5,7 +5,8 @@
 //   auto put = (*client)->Put("greeting", "hello");
 //
 // A Client owns all its state, so the library needs no global setup or cleanup. It runs one thread,
-// opens one connection to each node that it needs, and batches the calls of all threads.
+// connects to the nodes that it needs, and batches the calls of all threads. A program may exit at
+// any moment.
 //
 // If a process forks while a client is open, all calls in the child fail with reason::kForked.
 #ifndef FLOTILLA_CLIENT_INCLUDE_FLOTILLA_CLIENT_H_
@@ -60,7 +61,11 @@ class FLOTILLA_EXPORT Client final : public KvClient {
   // Fails pending calls with reason::kClientClosed; a write that was already sent gets the outcome
   // UNKNOWN. Watches end and leases count as lost, with the same reason; their handles stay usable.
   // Returns within a second, whatever the network does, but waits for running functions of
-  // TransactAsync. No other thread may be inside a call of the client itself.
+  // TransactAsync. No other thread may be inside a call of the client itself. If continuations keep
+  // starting new calls meanwhile, the last ones are destroyed without running.
+  //
+  // In a continuation, a callback or a function of TransactAsync, it returns at once and the rest
+  // follows in the background. The continuations that run then must not use the client.
   ~Client() override;
 
   // Requests the status of every node in parallel.

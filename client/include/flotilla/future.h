@@ -4,6 +4,9 @@
 // The two may be used from different threads, each from one thread at a time. Dropping a Future
 // discards the result, but the request still runs.
 //
+// An exception of a continuation goes to the future that `then` has returned, and get() or co_await
+// throws it. If that future is dropped, the exception ends the process (std::terminate).
+//
 // If a process forks while a client is open, the futures that are pending then fail in the child
 // with reason::kForked. One whose type cannot hold a Status aborts when its result is taken.
 #ifndef FLOTILLA_CLIENT_INCLUDE_FLOTILLA_FUTURE_H_
@@ -44,6 +47,8 @@ class Continuation {
   virtual void Run() = 0;
 };
 
+class Thrown;
+
 // The state that a promise and its future share: a reference count and a word to wait on.
 // std::promise needs a mutex, a condition variable and two allocations, which cost more than a put.
 class FLOTILLA_EXPORT FutureStateBase {
@@ -61,14 +66,21 @@ class FLOTILLA_EXPORT FutureStateBase {
   bool ready() const { return (phase_.load(std::memory_order_acquire) & kReady) != 0; }
   // Whether only the parent process could make it ready.
   bool IsOrphaned() const;
+  // Whether a coroutine can go on without suspending. On a client's thread it always suspends,
+  // because a loop of calls that are refused at once would never let that thread work.
+  bool MayResumeAtOnce() const;
   // Aborts if called on a thread that completes futures, because that would deadlock.
   void Wait();
   // Returns whether it became ready in time.
   bool WaitFor(std::chrono::nanoseconds limit);
   // Runs `continuation` once the state is ready, inline if it already is. Call at most once.
   void Continue(std::unique_ptr<Continuation> continuation);
+  // The promise was destroyed unfilled. Aborts, unless an exception is the cause.
+  void Abandon();
 
  protected:
+  // Precondition: Abandon was called.
+  [[noreturn]] void Rethrow();
   // Publishes the value: wakes waiters and runs the continuation.
   void MarkReady();
 
@@ -81,6 +93,7 @@ class FLOTILLA_EXPORT FutureStateBase {
   std::atomic<uint32_t> phase_{0};
   const uint32_t fork_depth_;  // of the process that has created it
   std::unique_ptr<Continuation> continuation_;
+  std::shared_ptr<Thrown> thrown_;  // in place of a value
 };
 
 template <typename T>
@@ -91,7 +104,10 @@ class FutureState final : public FutureStateBase {
     MarkReady();
   }
   // Precondition: ready(), and not taken before.
-  T Take() { return *std::move(value_); }
+  T Take() {
+    if (!value_.has_value()) Rethrow();
+    return *std::move(value_);
+  }
 
  private:
   std::optional<T> value_;
@@ -169,19 +185,20 @@ class [[nodiscard]] Future {
   T get() {
     auto state = TakeState();
     state->Wait();
-    if constexpr (!std::is_void_v<T>) return state->Take();
+    return static_cast<T>(state->Take());
   }
 
   // Calls `then(result)` at once if the result is ready, otherwise on the thread that delivers it.
   // That thread serves all calls of the client, so `then` must not block. Returns a future of what
-  // `then` returns, and unwraps a returned future.
+  // `then` returns, and unwraps a returned future. Continuations may start each other without
+  // limit: one that would be nested deeply runs after the others have returned.
   template <typename F>
   auto then(F continuation);
 
 #if defined(__cpp_impl_coroutine)
   // co_await: resumes where a continuation would run. With g++ 12, the operand must not initialize
   // a struct with braces (await_check.h).
-  bool await_ready() const { return ready(); }
+  bool await_ready() const { return state_->MayResumeAtOnce(); }
   void await_suspend(std::coroutine_handle<> waiting) {
     struct Resume final : internal::Continuation {
       explicit Resume(std::coroutine_handle<> h) : handle(h) {}
@@ -192,10 +209,7 @@ class [[nodiscard]] Future {
     const internal::StateRef<Value> state = state_;
     state->Continue(std::make_unique<Resume>(waiting));
   }
-  T await_resume() {
-    auto state = TakeState();
-    if constexpr (!std::is_void_v<T>) return state->Take();
-  }
+  T await_resume() { return static_cast<T>(TakeState()->Take()); }
 #endif
 
  private:
@@ -219,7 +233,8 @@ class [[nodiscard]] Future {
   internal::StateRef<Value> state_;
 };
 
-// Destroying an unfilled Promise aborts, because a waiting thread would never wake.
+// Destroying an unfilled Promise aborts, because a waiting thread would never wake. If an exception
+// destroys it, its future throws.
 template <typename T>
 class Promise {
   using Value = internal::ValueOf<T>;
@@ -229,7 +244,7 @@ class Promise {
   Promise(Promise&& other) noexcept = default;
   Promise& operator=(Promise&&) = delete;
   ~Promise() {
-    if (state_ && !state_->ready()) internal::AbortOnMisuse("a Promise was dropped unfilled");
+    if (state_ && !state_->ready()) state_->Abandon();
   }
 
   // Call at most once.
@@ -279,6 +294,7 @@ class Link final : public Continuation {
  private:
   R Call() {
     if constexpr (std::is_void_v<T>) {
+      state_->Take();
       return f_();
     } else {
       return f_(state_->Take());

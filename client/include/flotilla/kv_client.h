@@ -236,6 +236,10 @@ class FLOTILLA_EXPORT KvClient : public CoordinationClient {
   // For the library's own clients. With null, TransactAsync runs on the calling thread.
   explicit KvClient(std::shared_ptr<internal::TransactWorkers> workers);
 
+  // For a client that is only a handle of `inner`, and may end before it. TransactAsync then runs
+  // on `inner`.
+  explicit KvClient(KvClient* inner);
+
   // Fails the calls of TransactAsync that are waiting, and waits for the attempts that are running.
   // A subclass that may be destroyed during such a call must begin its destructor with this.
   void CloseTransactions();
@@ -267,6 +271,7 @@ class FLOTILLA_EXPORT KvClient : public CoordinationClient {
 
   std::shared_ptr<internal::AttemptQueue> retry_queue_;  // of Transact
   std::shared_ptr<internal::TransactWorkers> transact_workers_;
+  KvClient* const inner_ = nullptr;
 };
 
 }  // namespace client_v1

@@ -1,4 +1,4 @@
-// Waiting for a future: a futex on its phase word, nothing else.
+// The shared state of a promise and its future. Waiting for it takes only a futex.
 #include "flotilla/future.h"
 
 #include <linux/futex.h>
@@ -13,6 +13,7 @@
 #include <utility>
 
 #include "client/shell/handles/blocking.h"
+#include "client/shell/handles/continuations.h"
 #include "client/shell/handles/forks.h"
 #include "flotilla/kv_client.h"
 
@@ -77,6 +78,10 @@ bool FutureStateBase::IsOrphaned() const {
   return fork_depth_ != client::fork_depth.load(std::memory_order_relaxed) && !ready();
 }
 
+bool FutureStateBase::MayResumeAtOnce() const {
+  return client::ScopedEventLoop::current() == nullptr ? ready() || IsOrphaned() : IsOrphaned();
+}
+
 Status OrphanedStatus() {
   const Status& forked = client::ForkedStatus();
   // The call goes on in the parent.
@@ -84,6 +89,8 @@ Status OrphanedStatus() {
 }
 
 void FutureStateBase::Wait() {
+  while (!ready() && client::RunPostponedContinuation()) {
+  }
   uint32_t phase = phase_.load(std::memory_order_acquire);
   if ((phase & kReady) != 0) return;
   if (client::waiting_is_forbidden) {
@@ -100,6 +107,8 @@ void FutureStateBase::Wait() {
 
 bool FutureStateBase::WaitFor(std::chrono::nanoseconds limit) {
   if (IsOrphaned()) return true;
+  while (!ready() && client::RunPostponedContinuation()) {
+  }
   const auto deadline = SteadyClock::now() + limit;
   uint32_t phase = phase_.fetch_or(kSleeper, std::memory_order_acq_rel) | kSleeper;
   while ((phase & kReady) == 0) {
@@ -116,20 +125,24 @@ bool FutureStateBase::WaitFor(std::chrono::nanoseconds limit) {
 void FutureStateBase::Continue(std::unique_ptr<Continuation> continuation) {
   continuation_ = std::move(continuation);
   const uint32_t phase = phase_.fetch_or(kContinued, std::memory_order_acq_rel);
-  if ((phase & kReady) != 0) {
-    const std::unique_ptr<Continuation> ready = std::move(continuation_);
-    ready->Run();
-  }
+  if ((phase & kReady) != 0) client::RunContinuation(std::move(continuation_));
 }
+
+void FutureStateBase::Abandon() {
+  thrown_ = client::CauseOfUnfilledPromise();
+  if (thrown_ == nullptr) AbortOnMisuse("a Promise was dropped unfilled");
+  MarkReady();
+}
+
+void FutureStateBase::Rethrow() { client::Rethrow(*thrown_); }
 
 void FutureStateBase::MarkReady() {
   const uint32_t phase = phase_.fetch_or(kReady, std::memory_order_acq_rel);
   if ((phase & kReady) != 0) AbortOnMisuse("a Promise was filled twice");
   if ((phase & kSleeper) != 0) FutexWakeAll(phase_);
   if ((phase & kContinued) != 0) {
-    const std::unique_ptr<Continuation> ready = std::move(continuation_);
     const client::ForkMark before;
-    ready->Run();
+    client::RunContinuation(std::move(continuation_));
     if (client::waiting_is_forbidden) before.AbortIfInherited();
   }
 }

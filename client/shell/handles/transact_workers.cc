@@ -1,5 +1,6 @@
 #include "client/shell/handles/transact_workers.h"
 
+#include <algorithm>
 #include <string>
 #include <system_error>
 #include <utility>
@@ -78,6 +79,11 @@ void TransactWorkers::Finish(Job& job, Status status) {
     if (results_ != nullptr) return results_->Post(std::move(deliver));
   }
   deliver();
+}
+
+bool TransactWorkers::IsCurrent() {
+  MutexLock lock(mu_);
+  return std::ranges::count(threads_, std::this_thread::get_id(), &std::thread::get_id) > 0;
 }
 
 void TransactWorkers::Close() {

@@ -33,6 +33,9 @@ class TransactWorkers : public std::enable_shared_from_this<TransactWorkers> {
   // Fails the transactions that have not started, and waits for the others.
   void Close();
 
+  // Whether the calling thread is one of the workers.
+  bool IsCurrent();
+
   static Status ClosedStatus();
 
  private:

@@ -29,7 +29,11 @@ std::shared_ptr<WatchState> WatchState::Start(std::shared_ptr<Coordinator> coord
       client::MakeSharedInThisProcess<WatchState>(std::move(coordinator), std::move(callback));
   state->coordinator_->Post([state, options = std::move(options)](bool on_executor) mutable {
     if (on_executor && options.ok()) return state->Begin(*std::move(options));
-    state->Deliver(on_executor ? options.status() : state->coordinator_->closed_status());
+    if (on_executor) return state->Stop(options.status());
+    const auto end = [state](const Status& why) { state->Deliver(why); };
+    if (!state->has_callback_) return end(state->coordinator_->closed_status());
+    // As a continuation, the callback may start the next watch without limit.
+    (void)MakeReadyFuture(state->coordinator_->closed_status()).then(end);
   });
   return state;
 }

@@ -85,6 +85,8 @@ KvClient::KvClient(std::shared_ptr<internal::TransactWorkers> workers)
     : retry_queue_(client::MakeSharedInThisProcess<internal::AttemptQueue>()),
       transact_workers_(std::move(workers)) {}
 
+KvClient::KvClient(KvClient* inner) : retry_queue_(inner->retry_queue_), inner_(inner) {}
+
 Status KvClient::Transact(const TxFunction& function, const TransactOptions& options) {
   if (Status bad = CheckTransact(function, options); !bad.ok()) return bad;
   if (retry_queue_->is_inherited()) return client::ForkedStatus();
@@ -117,6 +119,7 @@ Status KvClient::Transact(const TxFunction& function, const TransactOptions& opt
 }
 
 Future<Status> KvClient::TransactAsync(TxFunction function, TransactOptions options) {
+  if (inner_ != nullptr) return inner_->TransactAsync(std::move(function), std::move(options));
   if (Status bad = CheckTransact(function, options); !bad.ok())
     return MakeReadyFuture(std::move(bad));
   if (retry_queue_->is_inherited()) return MakeReadyFuture(client::ForkedStatus());
