@@ -26,6 +26,10 @@ inline std::string_view WithoutScheme(std::string_view address) {
   return address;
 }
 
+inline bool IsLoopbackHost(std::string_view host) {
+  return host == "localhost" || host == "::1" || host.starts_with("127.");
+}
+
 // Whether any address in the list has a scheme that promises encryption.
 inline bool AsksForTls(std::string_view addresses) {
   for (; !addresses.empty(); addresses.remove_prefix(1)) {

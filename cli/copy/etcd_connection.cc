@@ -146,6 +146,8 @@ absl::Status EtcdConnection::Connect() {
       client::AwaitTargets({options_.url.endpoints[member_]}, options_.timeout, options_.timeout)
           .front();
   if (!target.is_known()) return absl::UnavailableError(target.DescribeFailure());
+  if (tls.tls_files() == nullptr && !options_.url.credentials.user.empty())
+    client::WarnOfPlainLogin(target.host, target.address);
   channel_ = client::Dial(target, tls);
   return LogIn();
 }

@@ -308,9 +308,8 @@ class FlotillaSource final : public Source {
 absl::StatusOr<std::unique_ptr<Source>> MakeFlotillaSource(SourceOptions options,
                                                            uint64_t target_id, const Clock& clock) {
   Credentials& credentials = options.url.credentials;
-  // Empty credentials would be taken from the environment, which holds the target's. A blank token
-  // prevents that, and is not sent.
-  if (credentials.user.empty() && credentials.token_file.empty()) credentials.token = " ";
+  // The environment holds the settings of the target.
+  credentials.ignore_environment = true;
   auto login = client::Login::Of("", credentials);
   if (!login.ok()) return AtSource(ClusterError(login.status()));
   return std::make_unique<FlotillaSource>(std::move(options), *std::move(login), target_id, clock);

@@ -71,6 +71,9 @@ absl::StatusOr<std::unique_ptr<RedisConnection>> RedisConnection::Open(
   if (status.ok() && tls.tls_files() != nullptr)
     status = connection->StartTls(host, *tls.tls_files());
   FLOTILLA_RETURN_IF_ERROR(Annotate(status, "Redis at " + endpoint));
+  const Credentials& login = options.url.credentials;
+  if (tls.tls_files() == nullptr && !(login.password.empty() && login.password_file.empty()))
+    client::WarnOfPlainLogin(host, host);
   FLOTILLA_RETURN_IF_ERROR(connection->LogIn(options.url));
   return connection;
 }

@@ -46,6 +46,7 @@ std::string ExplainError(const std::string& grpc_message) {
 
 std::shared_ptr<grpc::Channel> Dial(const DialTarget& target, const Login& login) {
   if (!target.is_known()) return grpc::CreateChannel(target.endpoint, nullptr);
+  if (login.has_plain_secret()) WarnOfPlainLogin(target.host, target.address);
   grpc::ChannelArguments arguments;
   arguments.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);
   arguments.SetInt(GRPC_ARG_KEEPALIVE_TIME_MS, kKeepAliveMs);

@@ -1,9 +1,11 @@
 #include "client/shell/login.h"
 
+#include <openssl/crypto.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <atomic>
+#include <cstdio>
 #include <cstdlib>
 #include <ctime>
 #include <sstream>
@@ -32,6 +34,27 @@ constexpr std::pair<const char*, std::string Credentials::*> kVariables[] = {
     {"FLOTILLA_CERT_FILE", &Credentials::cert_file}, {"FLOTILLA_KEY_FILE", &Credentials::key_file},
     {"FLOTILLA_USER", &Credentials::user},           {"FLOTILLA_PASSWORD", &Credentials::password},
     {"FLOTILLA_TOKEN", &Credentials::token}};
+
+// OpenSSL would free its state when the program exits, while gRPC's threads and global clients
+// still use it. Only its first initialization can prevent that, so this one runs at load time.
+[[maybe_unused]] const int kIsOpenSslReady = OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, nullptr);
+
+// A login of the environment must not replace the certificate that a program has named.
+void AddEnvironment(Credentials& given) {
+  if (given.ignore_environment || !given.certs_folder.empty() || !given.ca_file.empty() ||
+      !given.cert_file.empty() || !given.key_file.empty()) {
+    return;
+  }
+  const Credentials environment = Credentials::FromEnvironment();
+  if (given.user.empty() && given.password.empty() && given.token.empty() &&
+      given.password_file.empty() && given.token_file.empty()) {
+    given = environment;
+  }
+  given.certs_folder = environment.certs_folder;
+  given.ca_file = environment.ca_file;
+  given.cert_file = environment.cert_file;
+  given.key_file = environment.key_file;
+}
 
 void FindFiles(Credentials& given) {
   if (given.certs_folder.empty()) return;
@@ -159,13 +182,7 @@ StatusOr<Login> Login::Of(std::string_view endpoints, Credentials credentials) {
   // Every call will fail, and reading the files could meet a lock of the parent's threads.
   if (IsForkedChild()) return login;
   login.open_ = std::make_shared<OpenClient>();
-  const auto is_empty = [&](const auto& variable) {
-    return (credentials.*variable.second).empty();
-  };
-  if (std::ranges::all_of(kVariables, is_empty) && credentials.token_file.empty() &&
-      credentials.password_file.empty()) {
-    credentials = Credentials::FromEnvironment();
-  }
+  AddEnvironment(credentials);
   if (credentials.token.empty() &&
       (credentials.password.empty() || !credentials.token_file.empty())) {
     const absl::Status read = ReadSecretFile(credentials);
@@ -214,6 +231,15 @@ bool Login::RenewSince(uint64_t used) const {
   if (tls_ != nullptr) tls_->Read().IgnoreError();
   if (secret_ != nullptr) secret_->Read();
   return generation() != used;
+}
+
+void WarnOfPlainLogin(const std::string& host, std::string_view address) {
+  static std::atomic<bool> has_warned{false};
+  if (IsLoopbackHost(address) || has_warned.exchange(true)) return;
+  std::fprintf(stderr,
+               "flotilla: warning: the password or token goes to %s without TLS, so others on the "
+               "network can read it\n",
+               host.c_str());
 }
 
 Status ReconnectAfterRenewal(const std::string& endpoint) {

@@ -37,6 +37,7 @@ class Login {
   std::shared_ptr<grpc::ChannelCredentials> ForChannel() const;
   // What the latest channel was given; null for plain text. Thread-safe.
   std::shared_ptr<const DecodedTlsFiles> tls_files() const;
+  bool has_plain_secret() const { return secret_ != nullptr && tls_ == nullptr; }
   void Sign(grpc::ClientContext& call) const;
 
   // Rises whenever the login takes new credentials. Note it before dialing. Thread-safe.
@@ -53,6 +54,10 @@ class Login {
   std::shared_ptr<Tls> tls_;        // null: plain text
   std::shared_ptr<Secret> secret_;  // null: neither a token nor a password
 };
+
+// Call it before a password or token goes to `host` without TLS. It warns once in a process, unless
+// the host's `address` is on loopback.
+void WarnOfPlainLogin(const std::string& host, std::string_view address);
 
 // Takes the place of a refusal after RenewSince, so that the caller connects again.
 Status ReconnectAfterRenewal(const std::string& endpoint);

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "base/net/address_text.h"
 #include "base/status_macros.h"
 #include "base/utf8.h"
 #include "sharding/cluster_settings.h"
@@ -233,9 +234,7 @@ uint64_t LargestCommand(const ServerOptions& options) {
   return options.max_message_bytes.bytes - kMessageRest.bytes;
 }
 
-bool IsLoopback(const Address& address) {
-  return address.host == "localhost" || address.host == "::1" || address.host.starts_with("127.");
-}
+bool IsLoopback(const Address& address) { return IsLoopbackHost(address.host); }
 
 bool UsesTls(const ServerOptions& options) {
   return !options.tls_dir.empty() || !options.tls_ca.empty() || !options.tls_cert.empty() ||

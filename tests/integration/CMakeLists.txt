@@ -26,10 +26,14 @@ add_executable(client_integration_test
 target_link_libraries(client_integration_test PRIVATE flotilla::client GTest::gmock_main gRPC::grpc)
 flotilla_compile_as_test(client_integration_test)
 
+add_executable(exiting_program clients/exiting_program.cc)
+target_link_libraries(exiting_program PRIVATE flotilla_client_shared)
+
 add_executable(hiredis_counter redis/hiredis_counter.cc)
 target_link_libraries(hiredis_counter PRIVATE hiredis)
 
 # All programs that these tests run or inspect.
 add_custom_target(flotilla_integration_tests)
 add_dependencies(flotilla_integration_tests
-  client_integration_test flotilla flotilla_client_shared flotillad hiredis_counter quickstart)
+  client_integration_test exiting_program flotilla flotilla_client_shared flotillad hiredis_counter
+  quickstart)

@@ -9,9 +9,12 @@
 namespace flotilla {
 inline namespace client_v1 {
 
-// If all fields are empty, the client reads them from the environment. When a node refuses a login
-// whose files have been renewed, the client reconnects with the new ones, and its calls, watches
-// and leases go on.
+// If the four fields for TLS are empty, the client reads them from the environment. It reads the
+// login from there only if all fields are empty. It warns on standard error before it sends a
+// password or token to another host without TLS.
+//
+// When a node refuses a login whose files have been renewed, the client reconnects with the new
+// ones, and its calls, watches and leases go on.
 struct Credentials {
   // Reads the environment variables named below.
   FLOTILLA_EXPORT static Credentials FromEnvironment();
@@ -33,6 +36,9 @@ struct Credentials {
   // above is empty, and whenever a node refuses the login.
   std::string password_file{};
   std::string token_file{};
+
+  // For a second cluster, to which the environment does not apply.
+  bool ignore_environment = false;
 };
 
 }  // namespace client_v1
