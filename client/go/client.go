@@ -41,6 +41,10 @@ func New(config Config) (*Client, error) {
 	}
 	c := &Client{config: config, login: login{credentials: *config.Credentials, current: id},
 		mapWanted: make(chan struct{}, 1), turns: newTurns()}
+	// The workers check too, but a short program may end before they run.
+	for _, address := range config.Endpoints {
+		c.login.warnIfExposed(address)
+	}
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	c.topology.Store(&topology{replaced: make(chan struct{})})
 	c.update(func(*topology) {})

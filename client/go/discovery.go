@@ -65,6 +65,7 @@ func (c *Client) stayConnected(ctx context.Context, address string) {
 			}
 		})
 	}
+	c.login.warnIfExposed(address)
 	for failures := 0; ctx.Err() == nil; failures++ {
 		began := time.Now()
 		l, err := dial(ctx, address, c.login.load(identity{}), c.config.Dial)

@@ -7,10 +7,14 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
+	"io/fs"
+	"log/slog"
+	"net"
 	"os"
 	"path/filepath"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/credentials/insecure"
@@ -18,6 +22,9 @@ import (
 
 // Credentials select TLS and a login. A token takes precedence over a password, and both over a
 // certificate. The client reads the files again when a node refuses its login.
+//
+// The first four fields are the group for TLS, and the others the group for the login. A group that
+// is left entirely empty comes from the environment.
 type Credentials struct {
 	CertsDir     string // FLOTILLA_CERTS: has ca.crt, and perhaps client-USER.crt and its key
 	CAFile       string // FLOTILLA_CA_FILE
@@ -30,14 +37,20 @@ type Credentials struct {
 	TokenFile    string // its first line replaces Token
 }
 
-func credentialsFromEnvironment() *Credentials {
-	return &Credentials{
-		CertsDir: getenv("FLOTILLA_CERTS"), CAFile: getenv("FLOTILLA_CA_FILE"),
-		CertFile: getenv("FLOTILLA_CERT_FILE"), KeyFile: getenv("FLOTILLA_KEY_FILE"),
-		User: getenv("FLOTILLA_USER"), Password: getenv("FLOTILLA_PASSWORD"),
-		Token: getenv("FLOTILLA_TOKEN"),
+// completed returns a copy in which the environment has filled the empty groups.
+func (c Credentials) completed() *Credentials {
+	if c.CertsDir+c.CAFile+c.CertFile+c.KeyFile == "" {
+		c.CertsDir, c.CAFile = getenv("FLOTILLA_CERTS"), getenv("FLOTILLA_CA_FILE")
+		c.CertFile, c.KeyFile = getenv("FLOTILLA_CERT_FILE"), getenv("FLOTILLA_KEY_FILE")
 	}
+	if c.User == "" && !c.hasSecret() {
+		c.User, c.Password = getenv("FLOTILLA_USER"), getenv("FLOTILLA_PASSWORD")
+		c.Token = getenv("FLOTILLA_TOKEN")
+	}
+	return &c
 }
+
+func (c Credentials) hasSecret() bool { return c.Password+c.Token+c.PasswordFile+c.TokenFile != "" }
 
 func (c Credentials) usesTLS() bool { return c.CertsDir != "" || c.CAFile != "" }
 
@@ -48,7 +61,8 @@ func (c Credentials) read() (id identity, err error) {
 	if c.CertsDir != "" {
 		c.CAFile = cmp.Or(c.CAFile, filepath.Join(c.CertsDir, "ca.crt"))
 		stem := filepath.Join(c.CertsDir, "client-"+c.User)
-		if _, err := os.Stat(stem + ".crt"); err == nil && c.CertFile == "" {
+		// A certificate that is there but cannot be read is an error.
+		if _, err := os.Lstat(stem + ".crt"); !errors.Is(err, fs.ErrNotExist) && c.CertFile+c.KeyFile == "" {
 			c.CertFile, c.KeyFile = stem+".crt", stem+".key"
 		}
 	}
@@ -112,6 +126,18 @@ type login struct {
 	credentials Credentials
 	mu          sync.Mutex
 	current     identity
+	hasWarned   atomic.Bool
+}
+
+// warnIfExposed logs once that the password or token would cross a network in plain text.
+func (l *login) warnIfExposed(address string) {
+	c := l.credentials
+	host, _, _ := net.SplitHostPort(address)
+	isLocal := strings.EqualFold(strings.TrimSuffix(host, "."), "localhost") || net.ParseIP(host).IsLoopback()
+	if !c.usesTLS() && c.hasSecret() && !isLocal && !l.hasWarned.Swap(true) {
+		slog.Warn("flotilla: the password or token is sent without TLS; set FLOTILLA_CERTS or FLOTILLA_CA_FILE",
+			"address", address)
+	}
 }
 
 // load reads the files again. It keeps the password or token until that is the one refused, so a

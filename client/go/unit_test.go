@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"log"
 	"net"
 	"os"
 	"path/filepath"
@@ -94,6 +95,48 @@ func TestBadSettingsAreRefused(t *testing.T) {
 			t.Errorf("%+v was accepted", bad)
 		}
 	}
+}
+
+func TestTheEnvironmentFillsEmptyGroupsOfCredentials(t *testing.T) {
+	t.Setenv("FLOTILLA_CERTS", "certs")
+	t.Setenv("FLOTILLA_TOKEN", "token")
+	for given, want := range map[Credentials]Credentials{
+		{}:                           {CertsDir: "certs", Token: "token"},
+		{User: "ada", Password: "x"}: {CertsDir: "certs", User: "ada", Password: "x"},
+		{TokenFile: "file"}:          {CertsDir: "certs", TokenFile: "file"},
+		{CAFile: "ca"}:               {CAFile: "ca", Token: "token"},
+		{KeyFile: "key"}:             {KeyFile: "key", Token: "token"},
+	} {
+		original, config := given, Config{Credentials: &given}
+		check(config.complete())
+		equal(t, *config.Credentials, want)
+		equal(t, given, original)
+	}
+}
+
+func TestNoSettingForTLSIsIgnored(t *testing.T) {
+	certs := t.TempDir()
+	check(os.WriteFile(certs+"/ca.crt", []byte("ca"), 0o600))
+	check(os.Symlink("gone", certs+"/client-ada.crt"))
+	matches(t, errorOf(Credentials{CertsDir: certs, User: "ada", Password: "x"}.read()), os.ErrNotExist)
+	check(os.WriteFile(certs+"/client-bob.crt", []byte("certificate"), 0o600))
+	err := errorOf(Credentials{CertsDir: certs, User: "bob", KeyFile: "go.mod"}.read())
+	equal(t, strings.Contains(err.Error(), "needs its file, its key"), true)
+}
+
+func TestAPasswordWithoutTLSGivesOneWarning(t *testing.T) {
+	defer log.SetOutput(log.Writer())
+	warnings := func(credentials Credentials, endpoints ...string) int {
+		var output strings.Builder
+		log.SetOutput(&output)
+		must(New(Config{Endpoints: endpoints, Credentials: &credentials,
+			Dial: func(context.Context, string) (net.Conn, error) { return nil, net.ErrClosed }})).Close()
+		return strings.Count(output.String(), "without TLS")
+	}
+	ada := Credentials{User: "ada", Password: "x"}
+	equal(t, warnings(ada, "localhost", "a.invalid", "b.invalid"), 1)
+	equal(t, warnings(ada, "localhost", "127.0.0.2", "[::1]"), 0)
+	equal(t, warnings(Credentials{}, "a.invalid"), 0)
 }
 
 func TestProxyVariablesAreIgnored(t *testing.T) {
