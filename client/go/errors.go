@@ -144,6 +144,12 @@ func (e *Error) withCause(cause error) *Error {
 func (e *Error) withOutcome(outcome Outcome) *Error {
 	changed := *e
 	changed.Outcome = outcome
+	// A conflict promises that nothing was applied, so it cannot stand for a write of which another
+	// attempt or page may have been. The client retries conflicts until the call's context ends.
+	if e.Reason == ErrTxnConflict && outcome != NotApplied {
+		ended := interrupted(e.cause, nil)
+		changed.Code, changed.Reason = ended.Code, ended.Reason
+	}
 	return &changed
 }
 

@@ -12,6 +12,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"flotilla/internal/wire"
 )
 
 // unanswered starts a transaction that increments key, and returns once that has been applied
@@ -45,6 +47,22 @@ func TestFaultOfCancellationHasAnOutcome(t *testing.T) {
 	matches(t, <-done, context.Canceled, ErrMaybeApplied)
 	matches(t, errorOf(c.Increment(cancelled, "cancelled", 1)), context.Canceled)
 	matches(t, errorOf(c.Get(within(t, 50*time.Millisecond), "k")), context.DeadlineExceeded)
+}
+
+func TestFaultAfterAConflictIsNoConflict(t *testing.T) {
+	observer := connect(t, Config{})
+	c, net := connectFaulty(t)
+	net.losesResponses.Store(true)
+	cancelled, cancel := context.WithCancel(ctx)
+	r := c.retrier(cancelled)
+	r.last = decodeError(&wire.Error{Reason: wire.Reason_REASON_TXN_CONFLICT}) // of an earlier attempt
+	q := must(Txn{Then: []Op{OpIncrement("contested", 1)}}.request())
+	done := background(func() error { _, err := r.do(q); return err })
+	eventually(t, "the write is applied", func() bool { return text(observer, "contested") != "" })
+	cancel()
+	err := <-done
+	matches(t, err, context.Canceled, ErrMaybeApplied)
+	equal(t, errors.Is(err, ErrTxnConflict), false)
 }
 
 func TestFaultOfCloseEndsEverything(t *testing.T) {
