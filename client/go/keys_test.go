@@ -85,6 +85,14 @@ func TestKeysOfARangeSpanPagesAndShards(t *testing.T) {
 	eventually(t, "all snapshots are closed", func() bool { return metric("flotilla_snapshot_read_views") == 0 })
 }
 
+func TestKeysBeyondOneAnswerAreReadInParts(t *testing.T) {
+	c := connect(t, Config{})
+	keys := fill(c, "file/", 18, 1<<20)
+	equal(t, len(must(c.GetMany(ctx, keys))), len(keys))
+	matches(t, errorOf(c.GetMany(ctx, []string{keys[0], ""})), ErrInvalidRequest)
+	matches(t, errorOf(c.GetMany(ctx, slices.Repeat(keys[:1], 5))), ErrInvalidRequest) // a slot stays whole
+}
+
 func TestKeysOfAPageEndWithTheContext(t *testing.T) {
 	c := connect(t, Config{})
 	fill(c, "page/", 2, 0)

@@ -2,6 +2,7 @@ package flotilla
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"time"
 
@@ -129,26 +130,42 @@ func (c *Client) GetMany(ctx context.Context, keys []string, options ...ReadOpti
 	}
 	entries := make(map[string]Entry, len(keys))
 	for part := range slices.Chunk(keys, maxKeysPerGet) {
-		message := &wire.BatchGetRequest{Consistency: o.consistency()}
-		for _, key := range part {
-			message.Keys = append(message.Keys, []byte(key))
-		}
-		q := request{name: "batch_get", key: part[0], stale: o.stale, message: message}
-		responseOf := (*wire.PipelineResult).GetBatchGet
-		if o.snapshot {
-			q.name, q.patience = "snapshot_get", snapshotPatience
-			responseOf = (*wire.PipelineResult).GetSnapshotGet
-		}
-		result, err := c.do(ctx, q)
-		if err != nil {
+		if err := c.getInto(ctx, entries, part, o); err != nil {
 			return nil, err
-		}
-		o.noteLag(responseOf(result).GetState())
-		for i, item := range responseOf(result).GetItems() {
-			if item.Row != nil {
-				entries[part[i]] = decodeEntry(part[i], item.Row)
-			}
 		}
 	}
 	return entries, nil
+}
+
+// getInto reads the keys with one request, or in parts if the answer is too large for one.
+func (c *Client) getInto(ctx context.Context, entries map[string]Entry, keys []string, o readOptions) error {
+	message := &wire.BatchGetRequest{Consistency: o.consistency()}
+	for _, key := range keys {
+		message.Keys = append(message.Keys, []byte(key))
+	}
+	q := request{name: "batch_get", key: keys[0], stale: o.stale, message: message}
+	responseOf := (*wire.PipelineResult).GetBatchGet
+	if o.snapshot {
+		q.name, q.patience = "snapshot_get", snapshotPatience
+		responseOf = (*wire.PipelineResult).GetSnapshotGet
+	}
+	result, err := c.do(ctx, q)
+	// A size has no reason of its own. After any other mistake, one of the parts fails too.
+	if errors.Is(err, ErrInvalidRequest) && !o.snapshot {
+		if parts := c.topology.Load().divide(keys); len(parts) > 1 {
+			for _, part := range parts {
+				if err := c.getInto(ctx, entries, part, o); err != nil {
+					return err
+				}
+			}
+			return nil
+		}
+	}
+	o.noteLag(responseOf(result).GetState())
+	for i, item := range responseOf(result).GetItems() {
+		if item.Row != nil {
+			entries[keys[i]] = decodeEntry(keys[i], item.Row)
+		}
+	}
+	return err
 }

@@ -2,6 +2,7 @@ package flotilla
 
 import (
 	"context"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"sort"
@@ -85,10 +86,28 @@ func (t *topology) index(zone string) {
 	slices.SortFunc(t.routes, func(a, b route) int { return int(a.lastSlot) - int(b.lastSlot) })
 }
 
+// routeOf returns the index of the slot's route, or len(t.routes) if there is none.
+func (t *topology) routeOf(slot uint32) int {
+	return sort.Search(len(t.routes), func(i int) bool { return t.routes[i].lastSlot >= slot })
+}
+
+// divide groups keys by shard, or by slot if they seem to be in one shard.
+func (t *topology) divide(keys []string) [][]string {
+	byShard, bySlot := map[int][]string{}, map[uint32][]string{}
+	for _, key := range keys {
+		slot := slotOf(key)
+		shard := t.routeOf(slot)
+		byShard[shard], bySlot[slot] = append(byShard[shard], key), append(bySlot[slot], key)
+	}
+	if len(byShard) > 1 {
+		return slices.Collect(maps.Values(byShard))
+	}
+	return slices.Collect(maps.Values(bySlot))
+}
+
 // choose returns the best link for a slot, or nil if no node is connected.
 func (t *topology) choose(slot uint32, stale bool, now time.Duration) *link {
-	i := sort.Search(len(t.routes), func(i int) bool { return t.routes[i].lastSlot >= slot })
-	if i < len(t.routes) {
+	if i := t.routeOf(slot); i < len(t.routes) {
 		r := t.routes[i]
 		if stale && r.near != nil && r.near.penalty(now) == 0 {
 			return r.near
