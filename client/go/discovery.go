@@ -66,9 +66,14 @@ func (c *Client) stayConnected(ctx context.Context, address string) {
 		})
 	}
 	c.login.warnIfExposed(address)
+	name := nodeName{address: address}
 	for failures := 0; ctx.Err() == nil; failures++ {
 		began := time.Now()
-		l, err := dial(ctx, address, c.login.load(identity{}), c.config.Dial)
+		var l *link
+		resolved, err := name.resolve(ctx, c)
+		if err == nil {
+			l, err = dial(ctx, address, resolved, c.login.load(identity{}), c.config.Dial)
+		}
 		if err == nil {
 			if err = c.fetchShardMap(l, connectTimeout); err == nil {
 				report(l, nil)

@@ -14,6 +14,8 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/keepalive"
 	"google.golang.org/grpc/metadata"
+	"google.golang.org/grpc/resolver"
+	"google.golang.org/grpc/resolver/manual"
 	"google.golang.org/protobuf/encoding/protowire"
 
 	"flotilla/internal/wire"
@@ -69,16 +71,21 @@ type batch struct {
 
 var batchPool = sync.Pool{New: func() any { return new(batch) }}
 
-func dial(ctx context.Context, address string, id identity,
+// dial returns a link that tries the resolved addresses side by side.
+func dial(ctx context.Context, address string, resolved []string, id identity,
 	dialer func(context.Context, string) (net.Conn, error)) (*link, *Error) {
 	transport, err := id.transport()
 	if err != nil {
 		return nil, invalid("%v", err)
 	}
-	// With passthrough, Go's dialer resolves the name for each connection. gRPC's own resolver
-	// caches addresses, and waits for TXT records that some DNS servers never answer.
-	target := url.URL{Scheme: "passthrough", Path: "/" + address}
-	conn, err := grpc.NewClient(target.String(),
+	var state resolver.State
+	for _, each := range resolved {
+		state.Addresses = append(state.Addresses, resolver.Address{Addr: each})
+	}
+	names := manual.NewBuilderWithScheme("flotilla")
+	names.InitialState(state)
+	target := url.URL{Scheme: names.Scheme(), Path: "/" + address}
+	conn, err := grpc.NewClient(target.String(), grpc.WithResolvers(names),
 		grpc.WithTransportCredentials(transport), grpc.WithContextDialer(dialer),
 		grpc.WithNoProxy(),      // proxy variables in the environment are meant for web traffic
 		grpc.WithDisableRetry(), // a replayed message would break the promise of first_try
