@@ -2,6 +2,7 @@ package flotilla
 
 import (
 	"cmp"
+	"container/list"
 	"context"
 	"sync"
 	"time"
@@ -13,12 +14,8 @@ import (
 	"flotilla/internal/wire"
 )
 
-const (
-	// No cluster accepts a command this large. Sending one could end the stream that all calls share.
-	maxCallBytes = 9 << 20
-	replyGrace   = 200 * time.Millisecond
-	timePerByte  = time.Microsecond
-)
+// No cluster accepts a command this large. Sending one could end the stream that all calls share.
+const maxCallBytes = 9 << 20
 
 // An effect says how a request may be retried.
 type effect int
@@ -38,6 +35,7 @@ type request struct {
 	key      string // selects the node, and the shard that opens a session
 	effect   effect
 	stale    bool
+	urgent   bool          // it overtakes other calls
 	patience time.Duration // for the first attempt; 0: firstPatience
 }
 
@@ -48,12 +46,27 @@ type reply struct {
 
 // A call is the reusable state of a request that is under way.
 type call struct {
-	encoded  []byte // the request, as a field of PipelineOperation
+	request
+	field    protowire.Number // of the request in PipelineOperation
+	size     int              // of the request
 	session  *session
 	sequence uint64
 	outcome  Outcome    // of all attempts so far
 	reply    chan reply // has room for one, and is empty between attempts
 	timer    *time.Timer
+	attempt
+}
+
+// An attempt belongs to its link, whose mutex guards it, until the call has its reply.
+type attempt struct {
+	cancelled         <-chan struct{}
+	deadline, timeout time.Duration
+	traceparent       string
+	shard             int        // an index of the topology's routes
+	queue             *list.List // of the outbox, or nil
+	place             *list.Element
+	id                uint64 // 0 until it is sent
+	sentAt            time.Duration
 }
 
 var callPool = sync.Pool{New: func() any {
@@ -70,62 +83,53 @@ func (c *Client) do(ctx context.Context, q request) (*wire.PipelineResult, error
 }
 
 func (r retrier) do(q request) (*wire.PipelineResult, *Error) {
-	c := callPool.Get().(*call)
-	defer func() {
-		r.client.sessions.leave(c)
-		if cap(c.encoded) <= maxBatchBytes {
-			callPool.Put(c)
-		}
-	}()
-	if err := c.encode(&q); err != nil {
-		return nil, err
-	}
-	c.outcome, r.patience = NotApplied, cmp.Or(q.patience, firstPatience)
-	result, err := c.run(&r, &q)
-	if err != nil {
-		return nil, err.withOutcome(c.outcome)
-	}
-	return result, nil
-}
-
-func (c *call) encode(q *request) *Error {
 	size := proto.Size(q.message)
 	if size > maxCallBytes {
-		return invalid("the request has %d bytes, and no cluster accepts more than 8 MiB", size)
+		return nil, invalid("the request has %d bytes, and no cluster accepts more than 8 MiB", size)
 	}
-	out := protowire.AppendTag(c.encoded[:0], operationFields.ByName(q.name).Number(), protowire.BytesType)
-	out = protowire.AppendVarint(out, uint64(size))
-	out, err := proto.MarshalOptions{UseCachedSize: true}.MarshalAppend(out, q.message)
+	c := callPool.Get().(*call)
+	c.request, c.field, c.size = q, operationFields.ByName(q.name).Number(), size
+	r.patience = cmp.Or(q.patience, firstPatience)
+	result, err := c.run(&r)
 	if err != nil {
-		return invalid("%v", err)
+		err = err.withOutcome(c.outcome)
 	}
-	c.encoded = out
-	return nil
+	r.client.sessions.leave(c)
+	*c = call{reply: c.reply, timer: c.timer}
+	callPool.Put(c)
+	return result, err
 }
 
-func (c *call) run(r *retrier, q *request) (*wire.PipelineResult, *Error) {
+func (c *call) run(r *retrier) (*wire.PipelineResult, *Error) {
 	sessions := &r.client.sessions
 	for {
-		if q.effect == exactlyOnce && c.session == nil {
-			if err := sessions.join(r, c, q.key); err != nil {
+		if c.effect == exactlyOnce && c.session == nil {
+			if err := sessions.join(r, c, c.key); err != nil {
 				return nil, err
 			}
 		}
-		l, err := r.link(slotOf(q.key), q.stale)
+		l, err := r.link(slotOf(c.key), c.stale)
 		if err != nil {
 			return nil, err
 		}
-		answer := c.attempt(r, l)
+		if c.isRenewal() && r.failures == 0 {
+			// Bulk data may have got the leader blamed, but a forwarded renewal could wait behind more.
+			l = cmp.Or(r.client.topology.Load().leaderOf(slotOf(c.key)), l)
+		}
+		answer := c.try(r, l)
 		if answer.err == nil {
 			return answer.result, nil
+		}
+		if c.id != 0 && clock()-c.sentAt > r.patience/2 {
+			r.growPatience()
 		}
 		err = r.client.renewLogin(l, answer.err)
 		if err.isResult() {
 			c.outcome = NotApplied
-		} else if q.effect != noEffect {
+		} else if c.effect != noEffect {
 			c.outcome = max(c.outcome, err.Outcome)
 		}
-		mayRetry := err.isTransient() && (q.effect != unrepeatable || c.outcome == NotApplied)
+		mayRetry := err.isTransient() && (c.effect != unrepeatable || c.outcome == NotApplied)
 		if err.Reason == ErrSessionUnknown {
 			sessions.drop(c.session)
 			// In a new session, a write that may have been applied could be applied again.
@@ -134,6 +138,9 @@ func (c *call) run(r *retrier, q *request) (*wire.PipelineResult, *Error) {
 			sessions.suspend(c)
 		}
 		if !mayRetry {
+			if err.Reason == ErrUnreachable && r.client.ctx.Err() != nil {
+				return nil, clientClosed()
+			}
 			return nil, err
 		}
 		if c.outcome == NotApplied {
@@ -145,33 +152,55 @@ func (c *call) run(r *retrier, q *request) (*wire.PipelineResult, *Error) {
 	}
 }
 
-func (c *call) attempt(r *retrier, l *link) reply {
-	now := clock()
-	// Rounding lets calls with similar deadlines share a message.
-	timeout := max(timeoutStep, min(r.patience, r.deadline-now).Truncate(timeoutStep))
-	due := now + timeout + replyGrace + time.Duration(len(c.encoded))*timePerByte
-	id, err := l.submit(c, header{c.session, c.outcome == NotApplied, timeout, traceparentOf(r.ctx)}, due)
-	if err != nil {
+// try makes one attempt. It has no timeout of its own: the node answers in time, or else the link
+// notices.
+func (c *call) try(r *retrier, l *link) reply {
+	c.attempt = attempt{cancelled: r.ctx.Done(), deadline: r.deadline, timeout: r.patience,
+		traceparent: traceparentOf(r.ctx)}
+	if c.size > smallBytes {
+		c.shard = r.client.topology.Load().routeOf(slotOf(c.key))
+	}
+	if err := l.submit(c); err != nil {
 		return reply{err: err}
 	}
-	c.timer.Reset(min(due, r.deadline) - now)
+	if c.isRenewal() {
+		return c.awaitRenewal(r, l)
+	}
+	if answer, ok := c.await(r.deadline - clock()); ok {
+		return answer
+	}
+	if l.isOverdue.Load() {
+		r.last = l.silence()
+	}
+	return l.withdraw(c, r.ended(clock()))
+}
+
+// await reports false if the time passes or the caller cancels first.
+func (c *call) await(d time.Duration) (reply, bool) {
+	c.timer.Reset(d)
 	defer c.timer.Stop()
 	select {
 	case answer := <-c.reply:
-		if answer.err != nil && clock()-now > timeout/2 {
-			r.growPatience()
-		}
-		return answer
+		return answer, true
 	case <-c.timer.C:
-	case <-r.ctx.Done():
+	case <-c.cancelled:
 	}
-	if !l.withdraw(id) {
-		return <-c.reply
+	return reply{}, false
+}
+
+func (c *call) isRenewal() bool { return c.name == "renew_lease" }
+
+func (a *attempt) hasEnded(now time.Duration) bool {
+	select {
+	case <-a.cancelled:
+		return true
+	default:
+		return now >= a.deadline
 	}
-	if err = r.ended(clock()); err == nil {
-		l.blame()
-		r.growPatience()
-		err = unreachable("%s does not answer", l.address)
-	}
-	return reply{err: err.withOutcome(Unknown)}
+}
+
+func (c *call) header(now time.Duration) header {
+	// Rounding lets calls with similar deadlines share a message.
+	timeout := max(timeoutStep, min(c.timeout, c.deadline-now).Truncate(timeoutStep))
+	return header{c.session, c.outcome == NotApplied, timeout, c.traceparent}
 }

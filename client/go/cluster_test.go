@@ -139,20 +139,26 @@ type network struct {
 // connectFaulty returns a client that has a session, and a connection to each node.
 func connectFaulty(t *testing.T) (*Client, *network) {
 	n := new(network)
+	return connectThrough(t, func(conn net.Conn) net.Conn {
+		n.conns.Store(conn, nil)
+		return lossyConn{conn, n}
+	}), n
+}
+
+func connectThrough(t *testing.T, wrap func(net.Conn) net.Conn) *Client {
 	c := connect(t, Config{Dial: func(ctx context.Context, address string) (net.Conn, error) {
 		conn, err := new(net.Dialer).DialContext(ctx, "tcp", address)
 		if err != nil {
 			return nil, err
 		}
-		n.conns.Store(conn, nil)
-		return lossyConn{conn, n}, nil
+		return wrap(conn), nil
 	}})
 	must(c.Put(ctx, "warm-up", nil))
 	eventually(t, "all nodes are connected", func() bool {
 		known := c.topology.Load()
 		return len(known.links) == len(known.nodes)
 	})
-	return c, n
+	return c
 }
 
 // reset breaks all connections, and lets new ones work.

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"google.golang.org/grpc"
 	"google.golang.org/protobuf/proto"
 
 	"flotilla/internal/wire"
@@ -18,6 +19,8 @@ const (
 	idleMapPolls   = 15               // an idle client skips this many intervals
 	minMapInterval = 200 * time.Millisecond
 )
+
+const getShardMap = "/flotilla.v1.ClusterService/GetShardMap"
 
 // update publishes a changed copy of the topology, and keeps one worker for each of its nodes.
 func (c *Client) update(change func(*topology)) {
@@ -69,17 +72,13 @@ func (c *Client) stayConnected(ctx context.Context, address string) {
 	name := nodeName{address: address}
 	for failures := 0; ctx.Err() == nil; failures++ {
 		began := time.Now()
-		var l *link
-		resolved, err := name.resolve(ctx, c)
+		l, err := c.dial(ctx, &name)
 		if err == nil {
-			l, err = dial(ctx, address, resolved, c.login.load(identity{}), c.config.Dial)
+			report(l, nil)
+			err = l.run(c)
+			c.wantShardMap()
 		}
-		if err == nil {
-			if err = c.fetchShardMap(l, connectTimeout); err == nil {
-				report(l, nil)
-				err = l.run()
-				c.wantShardMap()
-			}
+		if l != nil {
 			err = c.renewLogin(l, err)
 			l.close()
 		}
@@ -103,11 +102,11 @@ func (c *Client) renewLogin(l *link, err *Error) *Error {
 }
 
 // fetchShardMap also checks the login, and that the node belongs to the client's cluster.
-func (c *Client) fetchShardMap(l *link, timeout time.Duration) (failure *Error) {
+func (c *Client) fetchShardMap(l *link, timeout time.Duration, options ...grpc.CallOption) (failure *Error) {
 	ctx, cancel := context.WithTimeout(l.ctx, timeout)
 	defer cancel()
 	m := new(wire.GetShardMapResponse)
-	err := l.conn.Invoke(ctx, "/flotilla.v1.ClusterService/GetShardMap", &wire.GetShardMapRequest{}, m)
+	err := l.conn.Invoke(ctx, getShardMap, &wire.GetShardMapRequest{}, m, options...)
 	if err != nil {
 		return decodeStatus(l.address, err)
 	}

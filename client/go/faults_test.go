@@ -83,6 +83,26 @@ func TestFaultOfCloseEndsEverything(t *testing.T) {
 	matches(t, <-waiter, ErrClosed)
 }
 
+func TestFaultOfCloseFromTheProgramsFunctions(t *testing.T) {
+	fill(connect(t, Config{}), "inside/", 2, 0)
+	c := connect(t, Config{})
+	matches(t, c.Transact(ctx, func(tx *Tx) error { tx.Put("k", nil); return c.Close() }), ErrClosed)
+	c = connect(t, Config{})
+	for range c.Scan(ctx, Prefix("inside/"), Snapshot()) {
+		c.Close()
+	}
+	c = connect(t, Config{})
+	for range c.Watch(ctx, Key("k"), WatchOptions{}) {
+		c.Close()
+	}
+	client, closed := make(chan *Client, 1), make(chan error)
+	client <- connect(t, Config{Dial: func(context.Context, string) (net.Conn, error) {
+		closed <- (<-client).Close()
+		return nil, net.ErrClosed
+	}})
+	check(<-closed)
+}
+
 func TestFaultDuringAScanLosesNoKey(t *testing.T) {
 	c, net := connectFaulty(t)
 	keys := fill(c, "long/", 600, 16<<10) // more than gRPC buffers

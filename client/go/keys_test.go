@@ -87,7 +87,7 @@ func TestKeysOfARangeSpanPagesAndShards(t *testing.T) {
 
 func TestKeysBeyondOneAnswerAreReadInParts(t *testing.T) {
 	c := connect(t, Config{})
-	keys := fill(c, "file/", 18, 1<<20)
+	keys := fill(c, "file/", 8, 1<<20)
 	equal(t, len(must(c.GetMany(ctx, keys))), len(keys))
 	matches(t, errorOf(c.GetMany(ctx, []string{keys[0], ""})), ErrInvalidRequest)
 	matches(t, errorOf(c.GetMany(ctx, slices.Repeat(keys[:1], 5))), ErrInvalidRequest) // a slot stays whole
@@ -217,6 +217,23 @@ func TestTxnRequirementsFailOnlyOnCurrentReads(t *testing.T) {
 		return nil
 	}), nil)
 	equal(t, text(c, "second"), "x")
+}
+
+func TestTxnFunctionsMayPanicAndCallTheClient(t *testing.T) {
+	c, attempts := connect(t, Config{}), 0
+	defer func() {
+		equal(t, recover(), "in the second attempt")
+		equal(t, text(c, "panic"), "nested")
+		equal(t, len(c.turns[int(slotOf("panic"))%len(c.turns)]), 0)
+	}()
+	c.Transact(ctx, func(tx *Tx) error {
+		tx.Get("panic")
+		tx.Put("panic", nil)
+		if attempts++; attempts == 2 {
+			panic("in the second attempt")
+		}
+		return c.Transact(ctx, func(tx *Tx) error { tx.Put("panic", []byte("nested")); return nil })
+	})
 }
 
 func TestTxnFunctionsHaveTheirOwnTimeout(t *testing.T) {

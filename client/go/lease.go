@@ -39,7 +39,7 @@ func (c *Client) Grant(ctx context.Context, key string, ttl time.Duration) (*Lea
 	for {
 		l := &Lease{client: c, key: key, ttl: ttl, renewedAt: time.Now()}
 		// It needs no session: if an attempt leaves a lease behind, that has no keys and runs out.
-		result, err := r.do(request{name: "grant_lease", key: key,
+		result, err := r.do(request{name: "grant_lease", key: key, urgent: true,
 			message: &wire.GrantLeaseRequest{Key: []byte(key), TtlMs: milliseconds(ttl)}})
 		if err != nil {
 			return nil, err
@@ -92,7 +92,7 @@ func (l *Lease) Put(ctx context.Context, key string, value []byte) (uint64, erro
 // Revoke ends the lease and deletes its keys. It may be repeated. If it fails, the lease runs out.
 func (l *Lease) Revoke(ctx context.Context) error {
 	l.end(leaseLost("the holder has revoked the lease"))
-	_, err := l.client.do(ctx, request{name: "revoke_lease", key: l.key, effect: idempotent,
+	_, err := l.client.do(ctx, request{name: "revoke_lease", key: l.key, effect: idempotent, urgent: true,
 		message: &wire.RevokeLeaseRequest{LeaseId: l.id}})
 	return err
 }
@@ -147,7 +147,7 @@ func (l *Lease) renew() {
 	message := &wire.RenewLeaseRequest{LeaseId: l.id, Condition: l.fence.message}
 	l.mu.Unlock()
 	sentAt := time.Now()
-	result, err := l.client.do(ctx, request{name: "renew_lease", key: l.key, message: message,
+	result, err := l.client.do(ctx, request{name: "renew_lease", key: l.key, message: message, urgent: true,
 		patience: min(firstPatience, l.ttl/6)})
 	switch {
 	case err != nil && l.timeLeft() <= 0:

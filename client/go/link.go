@@ -2,197 +2,134 @@ package flotilla
 
 import (
 	"context"
-	"math"
-	"net"
-	"net/url"
 	"runtime"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/keepalive"
 	"google.golang.org/grpc/metadata"
-	"google.golang.org/grpc/resolver"
-	"google.golang.org/grpc/resolver/manual"
-	"google.golang.org/protobuf/encoding/protowire"
+	"google.golang.org/grpc/peer"
 
 	"flotilla/internal/wire"
 )
 
-const (
-	maxBatchCalls  = 1024
-	maxBatchBytes  = 256 << 10
-	maxQueuedBytes = 64 << 20
-	blameTime      = time.Second     // how long calls avoid a node after it has failed one
-	silenceLimit   = 5 * time.Second // a link that is overdue for this long is replaced
-)
-
-// A link is one connection to a node, with its Pipeline stream. It never recovers from a failure.
+// A link is the way to one node, with its Pipeline stream. It never recovers from a failure.
 type link struct {
 	address  string
 	identity identity
-	conn     *grpc.ClientConn
-	ctx      context.Context // carries the login, and ends when the link fails
-	cancel   context.CancelFunc
-	wake     chan struct{}
-	cluster  atomic.Uint64 // the id in the node's shard map
+	conn     *connection
+	// The bypass carries no bulk data. It connects only when conn is slow, and keeps no stream open,
+	// because that would count against the user's limit on connections.
+	bypass  *connection
+	ctx     context.Context // carries the login, and ends when the link fails
+	cancel  context.CancelFunc
+	cluster atomic.Uint64 // the id in the node's shard map
 
-	// These are times of clock. A node answers every operation within its timeout, so replyDue
-	// detects a silent node even if all callers give up earlier. It is 0 after any reply.
-	replyDue, blamedUntil atomic.Int64
+	wakeSender, wakeMonitor chan struct{}
+	isOverdue               atomic.Bool  // the node owes a reply, and nothing arrives
+	blamedUntil             atomic.Int64 // a time of clock
 
-	mu          sync.Mutex
-	err         *Error
-	lastID      uint64
-	lastSentID  uint64 // higher ids have not left the process
-	pending     map[uint64]*call
-	queue       []*batch
-	queuedBytes int
+	mu     sync.Mutex
+	err    *Error
+	outbox outbox
+	lastID uint64
+	sent   map[uint64]sentCall // by id, until the node answers
 }
 
-// A header is what all calls of one message have in common.
-type header struct {
-	session     *session
-	firstTry    bool
-	timeout     time.Duration
-	traceparent string
+// A sentCall outlasts its caller, so that a silent node is noticed even if all callers give up.
+type sentCall struct {
+	call        *call // nil once it is withdrawn
+	at, timeout time.Duration
+	size        int
+	lane        *lane // nil unless it takes room in the window
+	isLarge     bool  // by itself, or with the calls that left before it in its message
 }
 
-// A batch is one message. Callers append their operations already encoded, so the link never reads
-// the memory of a caller that has returned.
-type batch struct {
-	header
-	acknowledged uint64
-	calls        int
-	operations   []byte
-}
-
-var batchPool = sync.Pool{New: func() any { return new(batch) }}
-
-// dial returns a link that tries the resolved addresses side by side.
-func dial(ctx context.Context, address string, resolved []string, id identity,
-	dialer func(context.Context, string) (net.Conn, error)) (*link, *Error) {
-	transport, err := id.transport()
+// dial returns a link whose node has accepted the login. The caller closes the link unless it is nil.
+func (c *Client) dial(ctx context.Context, name *nodeName) (*link, *Error) {
+	resolved, err := name.resolve(ctx, c)
 	if err != nil {
-		return nil, invalid("%v", err)
+		return nil, err
 	}
-	var state resolver.State
-	for _, each := range resolved {
-		state.Addresses = append(state.Addresses, resolver.Address{Addr: each})
+	l := &link{address: name.address, identity: c.login.load(identity{}), sent: map[uint64]sentCall{},
+		outbox:     outbox{bulk: map[int]*lane{}},
+		wakeSender: make(chan struct{}, 1), wakeMonitor: make(chan struct{}, 1)}
+	if l.identity.authorization != "" {
+		ctx = metadata.AppendToOutgoingContext(ctx, "authorization", l.identity.authorization)
 	}
-	names := manual.NewBuilderWithScheme("flotilla")
-	names.InitialState(state)
-	target := url.URL{Scheme: names.Scheme(), Path: "/" + address}
-	conn, err := grpc.NewClient(target.String(), grpc.WithResolvers(names),
-		grpc.WithTransportCredentials(transport), grpc.WithContextDialer(dialer),
-		grpc.WithNoProxy(),      // proxy variables in the environment are meant for web traffic
-		grpc.WithDisableRetry(), // a replayed message would break the promise of first_try
-		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: 10 * time.Second, Timeout: 10 * time.Second}),
-		// Fixed windows spare the ping with which gRPC measures the bandwidth after each reply.
-		grpc.WithStaticStreamWindowSize(2<<20), grpc.WithStaticConnWindowSize(16<<20),
-		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(math.MaxInt32)))
-	if err != nil {
-		return nil, invalid("%s: %v", address, err)
-	}
-	if id.authorization != "" {
-		ctx = metadata.AppendToOutgoingContext(ctx, "authorization", id.authorization)
-	}
-	l := &link{address: address, identity: id, conn: conn, wake: make(chan struct{}, 1),
-		pending: map[uint64]*call{}}
 	l.ctx, l.cancel = context.WithCancel(ctx)
-	return l, nil
+	if l.conn, err = c.newConnection(l.ctx, l.address, resolved, func() identity { return l.identity }); err != nil {
+		return l, err
+	}
+	var reached peer.Peer
+	if err = c.fetchShardMap(l, connectTimeout, grpc.Peer(&reached)); err != nil {
+		return l, err
+	}
+	if len(resolved) > 1 { // they may be different nodes
+		resolved = []string{reached.Addr.String()}
+	}
+	// Certificates may be renewed before the bypass connects.
+	l.bypass, err = c.newConnection(l.ctx, l.address, resolved, func() identity { return c.login.load(identity{}) })
+	return l, err
 }
 
 func (l *link) close() {
 	l.cancel()
-	l.conn.Close()
-}
-
-func (l *link) blame() { l.blamedUntil.Store(int64(clock() + blameTime)) }
-
-func (l *link) overdue(now time.Duration) time.Duration {
-	if due := l.replyDue.Load(); due != 0 {
-		return now - time.Duration(due)
+	for _, conn := range []*connection{l.conn, l.bypass} {
+		if conn != nil {
+			conn.Close()
+		}
 	}
-	return 0
-}
-
-// penalty is 0 for a healthy link, and highest for a silent one.
-func (l *link) penalty(now time.Duration) time.Duration {
-	if l.overdue(now) > 0 {
-		return 2 * blameTime
-	}
-	return max(0, time.Duration(l.blamedUntil.Load())-now)
 }
 
 // submit queues an attempt. Unless that fails, the call gets one reply or is withdrawn.
-func (l *link) submit(c *call, h header, due time.Duration) (uint64, *Error) {
+func (l *link) submit(c *call) *Error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.err != nil {
-		return 0, l.err
+	if l.err == nil {
+		l.outbox.add(c)
+		signal(l.wakeSender)
 	}
-	if l.queuedBytes > maxQueuedBytes {
-		return 0, newError(codes.ResourceExhausted, ErrOverloaded, "too much waits to be sent to %s", l.address)
-	}
-	l.lastID++
-	l.pending[l.lastID] = c
-	l.queuedBytes += len(c.encoded)
-	l.batchFor(h, len(c.encoded)).add(l.lastID, c.sequence, c.encoded)
-	if earliest := l.replyDue.Load(); earliest == 0 || int64(due) < earliest {
-		l.replyDue.Store(int64(due))
-	}
-	return l.lastID, nil
+	return l.err
 }
 
-func (l *link) batchFor(h header, size int) *batch {
-	// The search is short, because traced calls each have a batch of their own.
-	for _, b := range l.queue[max(0, len(l.queue)-8):] {
-		if b.header == h && b.calls < maxBatchCalls && len(b.operations)+size <= maxBatchBytes {
-			return b
+// withdraw ends an attempt with an error, unless it has got its reply. It returns the reply.
+func (l *link) withdraw(c *call, why *Error) reply {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if len(c.reply) == 0 {
+		l.end(c, why)
+	}
+	return <-c.reply
+}
+
+// end fails an attempt that has no reply yet. The caller holds mu.
+func (l *link) end(c *call, why *Error) {
+	c.moveTo(nil)
+	if s, isSent := l.sent[c.id]; isSent {
+		s.call = nil
+		l.sent[c.id] = s
+		if c.effect != noEffect {
+			why = why.withOutcome(Unknown)
+		}
+		why = why.ofRequest(c.size)
+	}
+	c.reply <- reply{err: why}
+}
+
+// evict fails the attempts that leaves selects. The caller holds mu.
+func (l *link) evict(why *Error, leaves func(c *call, isLarge bool) bool) {
+	for _, s := range l.sent {
+		if s.call != nil && leaves(s.call, s.isLarge) {
+			l.end(s.call, why)
 		}
 	}
-	b := batchPool.Get().(*batch)
-	*b = batch{header: h, operations: b.operations[:0]}
-	if h.session != nil {
-		b.acknowledged = h.session.lowest.Load()
+	for _, c := range l.outbox.calls() {
+		if leaves(c, c.size > largeBytes) {
+			l.end(c, why)
+		}
 	}
-	l.queue = append(l.queue, b)
-	signal(l.wake)
-	return b
-}
-
-// add appends one element of PipelineRequest.operations.
-func (b *batch) add(id, sequence uint64, operation []byte) {
-	const operationsField, idField, sequenceField = 2, 1, 2
-	head := make([]byte, 0, 24)
-	head = protowire.AppendVarint(protowire.AppendTag(head, idField, protowire.VarintType), id)
-	head = protowire.AppendVarint(protowire.AppendTag(head, sequenceField, protowire.VarintType), sequence)
-	out := protowire.AppendTag(b.operations, operationsField, protowire.BytesType)
-	out = protowire.AppendVarint(out, uint64(len(head)+len(operation)))
-	b.operations = append(append(out, head...), operation...)
-	b.calls++
-}
-
-func (b *batch) message() *wire.PipelineRequest {
-	h := &wire.RequestHeader{TimeoutMs: uint32(b.timeout.Milliseconds()), Traceparent: b.traceparent}
-	if b.session != nil {
-		h.SessionToken, h.AcknowledgedBelow, h.FirstTry = b.session.token, b.acknowledged, &b.firstTry
-	}
-	message := &wire.PipelineRequest{Header: h}
-	message.ProtoReflect().SetUnknown(b.operations) // the encoder copies these bytes as they are
-	return message
-}
-
-// withdraw reports false if the attempt has got its reply. A withdrawn attempt may still be sent.
-func (l *link) withdraw(id uint64) bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	_, waits := l.pending[id]
-	delete(l.pending, id)
-	return waits
 }
 
 // fail ends the link and all its attempts. It returns the link's first error.
@@ -203,36 +140,26 @@ func (l *link) fail(why *Error) *Error {
 		l.err = why
 		l.blame()
 		l.cancel()
-		for id, c := range l.pending {
-			if id <= l.lastSentID {
-				c.reply <- reply{err: why.withOutcome(Unknown).ofRequest(len(c.encoded))}
-			} else {
-				c.reply <- reply{err: why}
-			}
-		}
-		l.pending, l.queue = nil, nil
+		l.evict(why, func(*call, bool) bool { return true })
 	}
 	return l.err
 }
 
-// run serves the stream until the link fails.
-func (l *link) run() *Error {
-	stream, err := l.conn.NewStream(l.ctx, &grpc.StreamDesc{ClientStreams: true, ServerStreams: true},
+func (conn *connection) openPipeline(ctx context.Context) (grpc.ClientStream, error) {
+	return conn.NewStream(ctx, &grpc.StreamDesc{ClientStreams: true, ServerStreams: true},
 		"/flotilla.v1.KvService/Pipeline")
+}
+
+// run serves the stream until the link fails.
+func (l *link) run(c *Client) *Error {
+	stream, err := l.conn.openPipeline(l.ctx)
 	if err != nil {
 		return l.fail(decodeStatus(l.address, err))
 	}
 	var workers sync.WaitGroup
 	defer workers.Wait()
 	workers.Go(func() { l.send(stream) })
-	workers.Go(func() {
-		// A node or a proxy may answer pings while its operations hang.
-		for sleep(l.ctx, time.Second) {
-			if l.overdue(clock()) > silenceLimit {
-				l.fail(unreachable("%s does not answer", l.address))
-			}
-		}
-	})
+	workers.Go(func() { l.monitor(c) })
 	for {
 		var response wire.PipelineResponse
 		if err := stream.RecvMsg(&response); err != nil {
@@ -244,46 +171,88 @@ func (l *link) run() *Error {
 
 func (l *link) send(stream grpc.ClientStream) {
 	var batches []*batch
-	for {
-		select {
-		case <-l.ctx.Done():
-			return
-		case <-l.wake:
-		}
+	for await(l.ctx, l.wakeSender) {
 		// Callers that can run get to join this message. A lone caller is not delayed.
 		runtime.Gosched()
-		l.mu.Lock()
-		batches, l.queue = l.queue, batches[:0]
-		l.lastSentID, l.queuedBytes = l.lastID, 0
-		l.mu.Unlock()
+		batches = l.nextBatches(batches[:0])
+		signal(l.wakeMonitor)
+		bytes := 0
 		for _, b := range batches {
 			if stream.SendMsg(b.message()) != nil {
 				return // RecvMsg reports why
 			}
 			// SendMsg has encoded the message, and no stats handler keeps it.
-			if cap(b.operations) <= 2*maxBatchBytes {
+			if bytes += len(b.operations); cap(b.operations) <= 2*maxBatchBytes {
 				batchPool.Put(b)
 			}
 		}
 		clear(batches)
+		// SendMsg waits for the previous message, not for its own. An empty one takes that wait, so
+		// that the next calls stay in the outbox, where they can still be withdrawn or overtaken.
+		if bytes >= maxBatchBytes && stream.SendMsg(new(wire.PipelineRequest)) != nil {
+			return
+		}
 	}
+}
+
+// nextBatches encodes the next calls. It holds mu meanwhile, so that none of their callers returns.
+func (l *link) nextBatches(batches []*batch) []*batch {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	now := clock()
+	hasMore := l.outbox.take(now, func(c *call, from *lane, bytes int) {
+		h := c.header(now)
+		l.lastID++
+		if err := batchFor(&batches, h, c.size).add(l.lastID, c); err != nil {
+			if from != nil {
+				l.outbox.release(from, c.size, never)
+			}
+			l.end(c, err)
+			return
+		}
+		c.id, c.sentAt = l.lastID, now
+		l.sent[c.id] = sentCall{c, now, h.timeout, c.size, from, bytes > largeBytes}
+	})
+	if hasMore {
+		signal(l.wakeSender)
+	}
+	return batches
 }
 
 func (l *link) deliver(results []*wire.PipelineResult) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.replyDue.Store(0)
+	l.conn.moved.Add(1) // the socket ignores small replies
+	l.isOverdue.Store(false)
+	var slowest time.Duration
+	now := clock()
 	for _, result := range results {
-		r := reply{result: result}
+		s, r := l.sent[result.Id], reply{result: result}
+		delete(l.sent, result.Id)
+		if s.lane != nil {
+			l.outbox.release(s.lane, s.size, now-s.at)
+			signal(l.wakeSender)
+		}
 		if w := result.GetError(); w != nil {
 			// Also for a withdrawn attempt, or impatient callers would stay with a cut-off node.
 			if r.err = decodeError(w); r.err.blamesNode() {
 				l.blame()
+				l.dismiss(s.lane, r.err)
 			}
+		} else if s.size > 0 && result.GetLock() == nil { // a lock waits on purpose
+			slowest = max(slowest, now-s.at)
 		}
-		if c := l.pending[result.Id]; c != nil {
-			delete(l.pending, result.Id)
-			c.reply <- r
+		if s.call != nil {
+			s.call.reply <- r
 		}
+	}
+	l.outbox.noteRoundTrip(slowest)
+}
+
+// dismiss lets the calls that wait in a lane choose their node again. They would otherwise pass
+// through the window of a cut-off node a few at a time. The caller holds mu.
+func (l *link) dismiss(waiting *lane, why *Error) {
+	for waiting != nil && !waiting.isEmpty() {
+		l.end(waiting.first(), newError(why.Code, why.Reason, "an earlier call has failed: %s", why.Message))
 	}
 }

@@ -98,7 +98,7 @@ func (c *candidate) ask(ctx context.Context, lease *Lease) (token uint64, err er
 		began, wait := time.Now(), duration(uint64(message.WaitMs))
 		r := c.client.retrier(ctx)
 		r.deadline += wait
-		result, failure := r.do(request{name: "lock", key: c.key, message: message,
+		result, failure := r.do(request{name: "lock", key: c.key, message: message, urgent: true,
 			patience: wait + firstPatience})
 		if failure != nil {
 			if failure.Reason != ErrLeaseNotFound {

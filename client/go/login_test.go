@@ -9,6 +9,10 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	"flotilla/internal/wire"
 )
 
 func logIn(t *testing.T, credentials Credentials) *Client {
@@ -25,6 +29,11 @@ func TestLoginGivesTheUsersPermissions(t *testing.T) {
 		tx.Put("shop/total", nil)
 		return errorOf(tx.GetMany(prices))
 	}))
+	get, message := new(batch), &wire.GetRequest{Key: []byte(prices[0])}
+	get.add(1, &call{request: request{message: message}, field: operationFields.ByName("get").Number(),
+		size: proto.Size(message)})
+	l := ada.topology.Load().links[0]
+	equal(t, l.sendOnBypass(l.ctx, get).GetGet().GetRow() != nil, true)
 	matches(t, errorOf(ada.Put(ctx, prices[0], nil)), ErrPermissionDenied)
 	matches(t, errorOf(pull(t, ada.Watch(ctx, Range{}, WatchOptions{}))()), ErrPermissionDenied)
 }

@@ -15,7 +15,7 @@ import (
 func useNameServer(t *testing.T) (isDown *atomic.Bool) {
 	server, usual := must(net.ListenPacket("udp", "127.0.0.1:0")), net.DefaultResolver
 	net.DefaultResolver = &net.Resolver{PreferGo: true, Dial: func(context.Context, string, string) (net.Conn, error) {
-		return net.Dial("udp", server.LocalAddr().String())
+		return net.DialUDP("udp", nil, server.LocalAddr().(*net.UDPAddr))
 	}}
 	t.Cleanup(func() { net.DefaultResolver = usual; server.Close() })
 	isDown = new(atomic.Bool)

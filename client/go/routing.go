@@ -91,6 +91,16 @@ func (t *topology) routeOf(slot uint32) int {
 	return sort.Search(len(t.routes), func(i int) bool { return t.routes[i].lastSlot >= slot })
 }
 
+// leaderOf returns nil if the slot's leader is unknown, not connected, or silent.
+func (t *topology) leaderOf(slot uint32) *link {
+	if i := t.routeOf(slot); i < len(t.routes) {
+		if l := t.routes[i].leader; l != nil && !l.isOverdue.Load() {
+			return l
+		}
+	}
+	return nil
+}
+
 // divide groups keys by shard, or by slot if they seem to be in one shard.
 func (t *topology) divide(keys []string) [][]string {
 	byShard, bySlot := map[int][]string{}, map[uint32][]string{}

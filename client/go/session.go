@@ -80,7 +80,7 @@ func (s *sessions) admit(c *call, now time.Duration) bool {
 }
 
 func (s *sessions) add(r *retrier, key string) *Error {
-	result, err := r.do(request{name: "open_session", key: key,
+	result, err := r.do(request{name: "open_session", key: key, urgent: true,
 		message: &wire.OpenSessionRequest{Key: []byte(key), AllShards: true}})
 	s.mu.Lock()
 	defer s.mu.Unlock()

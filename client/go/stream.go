@@ -71,7 +71,7 @@ func (s *stream) receive(response proto.Message) *Error {
 		s.openedAt, s.responses, limit = clock(), 0, s.patience
 	}
 	// The timer runs only here, so the consumer may take any time between responses.
-	timer := time.AfterFunc(min(limit, s.deadline-clock()), s.cancel)
+	stopTimer := s.limitSilence(limit)
 	var err error
 	if s.call == nil {
 		s.call, err = s.source.conn.NewStream(ctx, &grpc.StreamDesc{ServerStreams: true}, s.method)
@@ -82,17 +82,38 @@ func (s *stream) receive(response proto.Message) *Error {
 	if err == nil {
 		err = s.call.RecvMsg(response)
 	}
-	switch inTime := timer.Stop(); {
+	switch inTime := stopTimer(); {
 	case err == nil:
 		s.responses++
 		return nil
 	case !inTime:
 		s.growPatience()
-		return unreachable("%s does not answer", s.source.address)
+		return s.source.silence()
 	case strings.Contains(err.Error(), "Sent message larger"): // resuming would fail in the same way
 		return invalid("%s needs a higher --max-message-size", s.source.address).withCause(err)
 	}
 	return decodeStatus(s.source.address, err).ofRequest(proto.Size(s.request))
+}
+
+// limitSilence cancels the call after limit, or later while the connection carries enough data for
+// a large response to be on its way. stop reports whether it came first.
+func (s *stream) limitSilence(limit time.Duration) (stop func() bool) {
+	conn, cancel, end := s.source.conn, s.cancel, min(s.deadline, clock()+limit+maxTransferTime)
+	waiting, finish := context.WithCancelCause(context.Background())
+	go func() {
+		for moved := conn.moved.Load(); sleep(waiting, min(limit, end-clock())); limit = firstPatience {
+			before := moved
+			if moved = conn.moved.Load(); moved-before < largeBytes || clock() >= end {
+				finish(context.DeadlineExceeded)
+				cancel()
+				return
+			}
+		}
+	}()
+	return func() bool {
+		finish(nil)
+		return context.Cause(waiting) == context.Canceled
+	}
 }
 
 // close ends the current call. A further next resumes with a new one.

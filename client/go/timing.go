@@ -45,6 +45,16 @@ func sleep(ctx context.Context, d time.Duration) bool {
 	}
 }
 
+// await waits for a signal, and reports false if the context ends first.
+func await(ctx context.Context, wake <-chan struct{}) bool {
+	select {
+	case <-ctx.Done():
+		return false
+	case <-wake:
+		return true
+	}
+}
+
 // signal wakes the reader of a channel that has room for one element.
 func signal(wake chan<- struct{}) {
 	select {

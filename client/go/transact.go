@@ -43,7 +43,7 @@ func (c *Client) Transact(ctx context.Context, fn func(*Tx) error) error {
 		}
 		took := min(time.Since(began), 100*time.Millisecond)
 		if conflicts == 0 && len(tx.writes) > 0 {
-			defer c.turns.take(ctx, tx.contestedKey())()
+			defer c.turns.take(&r, tx.contestedKey())()
 		}
 		r.last = newError(codes.Aborted, ErrConflict,
 			"other writers changed what the transaction read during each of %d attempts", conflicts+1)
@@ -123,12 +123,13 @@ func newTurns() (t turns) {
 }
 
 // take waits for a second at most, because the caller in front may be stuck.
-func (t *turns) take(ctx context.Context, key string) (release func()) {
+func (t *turns) take(r *retrier, key string) (release func()) {
 	turn := t[int(slotOf(key))%len(t)]
 	select {
 	case turn <- struct{}{}:
 		return func() { <-turn }
-	case <-ctx.Done():
+	case <-r.ctx.Done():
+	case <-r.client.ctx.Done():
 	case <-time.After(time.Second):
 	}
 	return func() {}

@@ -177,23 +177,74 @@ func TestAStuckWriteHoldsOnlyItsOwnSession(t *testing.T) {
 	equal(t, s.admit(&c, time.Hour), false) // both are too old
 }
 
+func idleLink() *link {
+	return &link{conn: new(connection), sent: map[uint64]sentCall{}, outbox: outbox{bulk: map[int]*lane{}}}
+}
+
+func queuedPut(l *link, shard, valueBytes int, timeLeft time.Duration) *call {
+	message := &wire.PutRequest{Key: []byte("k"), Value: make([]byte, valueBytes)}
+	c := &call{request: request{message: message}, reply: make(chan reply, 1),
+		field: operationFields.ByName("put").Number(), size: proto.Size(message),
+		attempt: attempt{shard: shard, deadline: clock() + timeLeft, timeout: time.Second}}
+	l.submit(c)
+	return c
+}
+
+func TestSmallCallsOvertakeLargeOnesAndLateOnesGoLast(t *testing.T) {
+	l := idleLink()
+	l.outbox.noteRoundTrip(time.Minute)
+	ended, late := queuedPut(l, 0, 0, 0), queuedPut(l, 0, 0, time.Minute)
+	large, small := queuedPut(l, 0, 1<<20, never), queuedPut(l, 0, 0, never)
+	l.nextBatches(nil)
+	equal(t, []uint64{ended.id, small.id, late.id, large.id}, []uint64{0, 1, 2, 3})
+}
+
+func TestAShardThatIsDownLeavesRoomInTheWindow(t *testing.T) {
+	l := idleLink()
+	flush := func() int {
+		for len(l.nextBatches(nil)) > 0 {
+		}
+		return len(l.sent)
+	}
+	for range 20 {
+		queuedPut(l, 0, 1<<20, never)
+	}
+	equal(t, flush(), 2)
+	queuedPut(l, 1, 1<<20, never)
+	equal(t, flush(), 3)
+	for id := range uint64(3) { // quick answers widen the window
+		l.outbox.release(l.sent[id+1].lane, l.sent[id+1].size, 0)
+	}
+	equal(t, flush(), 3+3)
+}
+
+func TestCallsDoNotWaitForTheWindowOfACutOffNode(t *testing.T) {
+	l := idleLink()
+	queuedPut(l, 0, minWindow, never)
+	waiting := queuedPut(l, 0, 1<<20, never)
+	l.nextBatches(nil)
+	timeout := &wire.Error{Reason: wire.Reason_REASON_DEADLINE_EXCEEDED}
+	l.deliver([]*wire.PipelineResult{{Id: 1, Result: &wire.PipelineResult_Error{Error: timeout}}})
+	matches(t, l.withdraw(waiting, clientClosed()).err, errDeadline)
+}
+
 func TestOnlyCallsWithEqualHeadersShareAMessage(t *testing.T) {
-	l, s := &link{pending: map[uint64]*call{}}, &session{token: []byte("token")}
+	l, s := idleLink(), &session{token: []byte("token")}
 	traceparent := "00-0123456789abcdef0123456789abcdef-0123456789abcdef-01"
 	ctx := WithTraceparent(WithTraceparent(context.Background(), traceparent), "\xff")
 	for i := range uint64(3) {
-		c := &call{sequence: 300 + i}
-		equal(t, c.encode(&request{name: "put", message: &wire.PutRequest{Key: []byte("k")}}), nil)
-		l.submit(c, header{s, i != 1, time.Second, traceparentOf(ctx)}, never)
+		c := queuedPut(l, 0, 0, never)
+		c.session, c.sequence, c.outcome, c.traceparent = s, 300+i, Outcome(i%2), traceparentOf(ctx)
 	}
-	equal(t, len(l.queue), 2)
+	batches := l.nextBatches(nil)
+	equal(t, len(batches), 2)
 	var sent wire.PipelineRequest
-	check(proto.Unmarshal(must(proto.Marshal(l.queue[0].message())), &sent))
+	check(proto.Unmarshal(must(proto.Marshal(batches[0].message())), &sent))
 	last := sent.Operations[1]
 	equal(t, []uint64{last.Id, last.Sequence}, []uint64{3, 302})
 	equal(t, string(last.GetPut().Key), "k")
 	equal(t, sent.Header.Traceparent, traceparent)
-	equal(t, l.queue[1].message().Header.GetFirstTry(), false)
+	equal(t, batches[1].message().Header.GetFirstTry(), false)
 }
 
 func TestStaleReadsPreferAHealthyReplicaOfTheZone(t *testing.T) {
