@@ -174,7 +174,9 @@ func (l *link) send(stream grpc.ClientStream) {
 	for await(l.ctx, l.wakeSender) {
 		// Callers that can run get to join this message. A lone caller is not delayed.
 		runtime.Gosched()
-		batches = l.nextBatches(batches[:0])
+		if batches = l.nextBatches(batches[:0]); len(batches) == 0 {
+			continue
+		}
 		signal(l.wakeMonitor)
 		bytes := 0
 		for _, b := range batches {

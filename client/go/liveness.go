@@ -54,6 +54,7 @@ func (l *link) monitor(c *Client) {
 	// Only silence that the monitor has seen counts, since this process may have been paused.
 	silentSince := never
 	for sleep(l.ctx, monitorInterval) {
+		signal(l.wakeSender) // a shard may have stalled, which frees its part of the window
 		now := clock()
 		if latest := l.conn.moved.Load(); latest != moved {
 			moved, movedAt = latest, now
@@ -83,8 +84,8 @@ func (l *link) monitor(c *Client) {
 	}
 }
 
-// reroute fails attempts so that they are repeated on another node, if one is responsive. Large calls
-// would only make a slow network slower, and a write that cannot be repeated is better awaited.
+// reroute fails attempts so that they are repeated on another node, if one is responsive. Large
+// calls would only make a slow network slower, and a write that cannot be repeated is better awaited.
 func (l *link) reroute(c *Client, withLarge bool) {
 	if other := c.topology.Load().choose(0, false, clock()); other == nil || other.isOverdue.Load() {
 		return

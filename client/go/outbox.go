@@ -13,6 +13,8 @@ const (
 	// The window for larger calls adapts between these sizes, so that they take about windowTime.
 	minWindow, maxWindow = 4 << 20, 64 << 20
 	windowTime           = 250 * time.Millisecond
+	// After this time without an answer, the calls of a shard no longer take room from others.
+	stallTime = 2 * firstPatience
 )
 
 // An outbox holds the calls that wait for a link, and decides which leave next. They are encoded
@@ -23,7 +25,6 @@ const (
 type outbox struct {
 	urgent, small lane
 	bulk          map[int]*lane // by shard, so that one that is down holds up no others
-	unanswered    int           // the bytes of all bulk lanes
 	extraWindow   int           // beyond minWindow
 	roundTrip     time.Duration // the slowest recent one
 }
@@ -32,7 +33,8 @@ type outbox struct {
 // link would send every call just before its deadline, and complete none.
 type lane struct {
 	timely, late list.List
-	unanswered   int // bytes
+	unanswered   int           // bytes
+	activeAt     time.Duration // when it last sent a call or got an answer
 }
 
 func (l *lane) isEmpty() bool { return l.timely.Len()+l.late.Len() == 0 }
@@ -88,10 +90,21 @@ func (o *outbox) take(now time.Duration, send func(c *call, from *lane, bytes in
 		}
 		hasMore = hasMore || !l.isEmpty()
 	}
-	bytes := 0
+	return o.takeBulk(now, send) || hasMore
+}
+
+func (o *outbox) takeBulk(now time.Duration, send func(*call, *lane, int)) (hasMore bool) {
+	room, bytes := minWindow+o.extraWindow, 0
+	for shard, l := range o.bulk {
+		if l.unanswered == 0 && l.isEmpty() {
+			delete(o.bulk, shard)
+		} else if now-l.activeAt < stallTime {
+			room -= l.unanswered
+		}
+	}
 	for _, l := range o.bulk { // the random order gives each shard its turn
 		// A shard takes at most half of the room that the others leave.
-		for l.unanswered < minWindow+o.extraWindow-o.unanswered {
+		for l.unanswered < room {
 			if bytes >= maxBatchBytes {
 				return true
 			}
@@ -99,11 +112,12 @@ func (o *outbox) take(now time.Duration, send func(c *call, from *lane, bytes in
 			if c == nil {
 				break
 			}
-			bytes, l.unanswered, o.unanswered = bytes+c.size, l.unanswered+c.size, o.unanswered+c.size
+			bytes, room = bytes+c.size, room-c.size
+			l.unanswered, l.activeAt = l.unanswered+c.size, now
 			send(c, l, bytes)
 		}
 	}
-	return hasMore
+	return false
 }
 
 // next removes and returns the lane's next call whose caller still waits, or nil.
@@ -128,6 +142,5 @@ func (o *outbox) release(from *lane, size int, took time.Duration) {
 	} else if !from.isEmpty() { // a window that is not used proves nothing
 		o.extraWindow = min(o.extraWindow+size, maxWindow-minWindow)
 	}
-	from.unanswered -= size
-	o.unanswered -= size
+	from.unanswered, from.activeAt = from.unanswered-size, clock()
 }

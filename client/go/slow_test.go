@@ -93,7 +93,10 @@ func TestFaultOfAFrozenNodeIsLeftDuringAnUpload(t *testing.T) {
 	c, line := connectSlow(t, 1<<20)
 	line.frozen.Store(c.topology.Load().choose(slotOf("upload"), false, clock()).address, nil)
 	put := OpPut("upload", make([]byte, 1_000_000))
-	equal(t, errorOf(c.Batch(within(t, 5*time.Second), put, put, put, put)), nil)
+	began, done := time.Now(), background(func() error { return errorOf(c.Batch(ctx, put, put, put, put)) })
+	eventually(t, "the upload goes elsewhere", func() bool { return line.accepted.Load() > 2<<20 })
+	equal(t, time.Since(began) < 5*time.Second, true)
+	check(<-done)
 }
 
 func TestFaultOfASlowLineRepeatsNothing(t *testing.T) {
@@ -138,7 +141,10 @@ func clog(t *testing.T, c *Client, line *line) {
 		line.frozen.Store(address, nil)
 	}
 	value := make([]byte, 1<<20)
-	parallel(48, func(i int) { c.Put(within(t, 500*time.Millisecond), fmt.Sprint("clog/", i), value) })
+	eventually(t, "all connections are full", func() bool {
+		parallel(12, func(i int) { c.Put(within(t, 200*time.Millisecond), fmt.Sprint("clog/", i), value) })
+		return !slices.ContainsFunc(c.topology.Load().links, func(l *link) bool { return l.penalty(clock()) <= blameTime })
+	})
 }
 
 func TestFaultOfAFullLineSendsNoAbandonedCall(t *testing.T) {

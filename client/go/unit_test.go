@@ -216,6 +216,15 @@ func TestAShardThatIsDownLeavesRoomInTheWindow(t *testing.T) {
 		l.outbox.release(l.sent[id+1].lane, l.sent[id+1].size, 0)
 	}
 	equal(t, flush(), 3+3)
+
+	queuedPut(l, 1, 2*minWindow, never)
+	flush()
+	other := queuedPut(l, 2, 1<<20, never)
+	flush()
+	equal(t, other.id, 0)
+	l.outbox.bulk[1].activeAt -= stallTime
+	flush()
+	equal(t, other.id > 0, true)
 }
 
 func TestCallsDoNotWaitForTheWindowOfACutOffNode(t *testing.T) {
