@@ -36,7 +36,8 @@ class AsyncClient:
                  credentials: Credentials | None = None, timeout: Duration | None = None,
                  zone: str | None = None,
                  traceparent: Callable[[], str | None] | None = None) -> None:
-        self._core = Core(Settings(endpoints, credentials, timeout, zone), traceparent)
+        # The parent's cores stay, because their finalizers would act on the parent's event loop.
+        self._cores = [Core(Settings(endpoints, credentials, timeout, zone), traceparent)]
 
     async def __aenter__(self) -> Self:
         return self
@@ -212,6 +213,18 @@ class AsyncClient:
         request = {"key": to_bytes(key), "initial_state": True, "progress_interval_ms": 2000}
         limit = self._core.timeout(timeout)
         return await AsyncWatch(self._core, request, True, LeaderChanges())._start(limit)
+
+    @property
+    def _core(self) -> Core:
+        last = self._cores[-1]
+        if (core := last.current()) is not last:
+            self._cores.append(core)
+        return core
+
+    def _successor(self) -> Self:
+        client = object.__new__(type(self))
+        client._cores = [self._cores[-1].successor()]
+        return client
 
     async def _write(self, op: Op, timeout: Duration | None) -> Any:
         return await self._core.call(op._name, op._fields, timeout, written_key=op._fields["key"])

@@ -4,19 +4,21 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import contextvars
 import copy
-import os
 import random
 import weakref
 from collections.abc import Callable, Coroutine
 from typing import Any
 
+from ._backlog import Room
 from ._codec import Fields
-from ._connection import Connection, check_process
+from ._connection import URGENT, Connection
 from ._errors import (ClientClosed, FlotillaError, Outcome, ResourceExhausted, Unauthenticated,
                       Unavailable, is_transient)
 from ._handles import Handle
 from ._nodes import Nodes
+from ._process import Process, forked, this_process
 from ._sessions import Sessions, WriteId
 from ._settings import Settings
 from ._timing import Duration, milliseconds, now, seconds, time_limit, wait_at_most
@@ -26,13 +28,16 @@ PATIENCE_SECONDS = 1.0
 _PATIENCE_SECONDS_MAX = 30.0
 # More would only queue up until they time out, and then be sent again.
 _ATTEMPTS_AT_ONCE = 1024
-# Renewals must not queue behind other calls, and waiting locks must not hold those up.
-_UNQUEUED = ("renew_lease", "revoke_lease", "lock")
 # If a repeat succeeded, a delayed first attempt could delete what the caller writes afterwards.
 _UNREPEATABLE = "delete_range"
 _WRITES_OUTSIDE_SESSIONS = (_UNREPEATABLE, "revoke_lease")
 # The session stores these as the write's result, so no earlier attempt has had another.
 _STORED_FAILURES = ("NOT_A_NUMBER", "NUMBER_OVERFLOW", "VALUE_TOO_LARGE")
+# These must go out even if the program's `traceparent` fails.
+_RELEASES = ("revoke_lease", "close_snapshot")
+
+# A call that `traceparent` makes must not run it again, or the calls would never end.
+_is_tracing = contextvars.ContextVar("flotilla is tracing", default=False)
 
 
 class Core:
@@ -41,12 +46,28 @@ class Core:
     def __init__(self, settings: Settings, traceparent: Callable[[], str | None] | None) -> None:
         self.settings, self.traceparent = settings, traceparent
         self.nodes, self.sessions = Nodes(settings), Sessions()
-        self.room = asyncio.Semaphore(_ATTEMPTS_AT_ONCE)
+        self.room = Room(_ATTEMPTS_AT_ONCE)
         self.handles: set[Handle] = set()
         self.is_closing = False
         self._closed = asyncio.Event()
         self._tasks: set[asyncio.Task[Any]] = set()
-        self._owner: tuple[int, asyncio.AbstractEventLoop] | None = None
+        self._owner: tuple[Process, asyncio.AbstractEventLoop] | None = None
+        self._successors: dict[Process, Core] = {}
+
+    @property
+    def is_inherited(self) -> bool:
+        return self._owner is not None and self._owner[0] != this_process()
+
+    def current(self) -> Core:
+        """A forked child gets a core of its own, because sharing a session would lose writes."""
+        if self.is_closing or not self.is_inherited:
+            return self
+        return self._successors.setdefault(this_process(), self.successor())
+
+    def successor(self) -> Core:
+        core = Core(self.settings, self.traceparent)
+        core.nodes.learn_from(self.nodes)
+        return core
 
     def timeout(self, given: Duration | None) -> float:
         return self.settings.timeout if given is None else seconds("timeout", given)
@@ -57,11 +78,25 @@ class Core:
 
         The response's `is_repeat` says whether an earlier attempt may have had an effect.
         """
-        self._check_owner()
+        self.check_owner()
         return await _Call(self, name, request, written_key, patience, self.timeout(timeout)).run()
 
+    def trace_of(self, name: str) -> str | None:
+        # Renewals would extend the trace of a lease's grant for as long as the lease is held.
+        if not self.traceparent or name == "renew_lease" or _is_tracing.get():
+            return None
+        token = _is_tracing.set(True)
+        try:
+            return self.traceparent()
+        except (Exception, SystemExit):
+            if name in _RELEASES:
+                return None
+            raise
+        finally:
+            _is_tracing.reset(token)
+
     def register(self, handle: Handle) -> None:
-        self._check_owner()
+        self.check_owner()
         if self.is_closing:
             raise ClientClosed("the client is closed")
         self.handles.add(handle)
@@ -82,9 +117,9 @@ class Core:
         await wait_at_most(duration, self._closed)
 
     async def close(self) -> None:
-        if self._closed.is_set() or self._owner and self._owner[0] != os.getpid():
+        if self._closed.is_set() or self.is_inherited:
             return
-        self._check_owner()
+        self.check_owner()
         self.is_closing = True
         try:
             for handle in list(self.handles):
@@ -95,12 +130,13 @@ class Core:
             self._closed.set()
             await self.nodes.close()
 
-    def _check_owner(self) -> None:
+    def check_owner(self) -> None:
         loop = asyncio.get_running_loop()
         if self._owner is None:
-            self._owner = os.getpid(), loop
+            self._owner = this_process(), loop
             weakref.finalize(self, self.nodes.abandon, *self._owner).atexit = False
-        check_process(self._owner[0])
+        if self.is_inherited:
+            raise ClientClosed("the client is closed") if self.is_closing else forked()
         if self._owner[1] is not loop:
             raise RuntimeError("an AsyncClient works only in the event loop of its first call")
 
@@ -150,6 +186,8 @@ class _Call:
         self._outcome = Outcome.NOT_APPLIED  # of all attempts so far
         self._last_error: FlotillaError | None = None
         self._has_begun = False
+        # Once, so that an exception in the program's function cannot hide an earlier attempt.
+        self._traceparent = core.trace_of(name)
 
     async def run(self) -> Any:
         try:
@@ -174,9 +212,9 @@ class _Call:
     async def _retry(self) -> Any:
         while True:
             try:
-                if self._name in _UNQUEUED:
+                if self._name in URGENT:
                     return await self._attempt()
-                async with self._core.room:
+                async with self._core.room.place(self._deadline):
                     return await self._attempt()
             except FlotillaError as error:
                 self._last_error = error
@@ -191,16 +229,18 @@ class _Call:
             patience = _PATIENCE_SECONDS_MAX
         if self._key is not None and self._write is None:
             self._write = await self._core.sessions.begin_write(connection, self._key, patience)
-        header: Fields = {"timeout_ms": milliseconds(min(patience, self._deadline - now()))}
-        # Renewals would extend the trace of a lease's grant for as long as the lease is held.
-        if self._core.traceparent and self._name != "renew_lease":
-            header["traceparent"] = self._core.traceparent()
-        before, self._outcome = self._outcome, Outcome.UNKNOWN
-        if self._write:
-            header |= self._write.header() | {"first_try": before is Outcome.NOT_APPLIED}
+        before = self._outcome
+
+        def compose() -> Fields:
+            header: Fields = {"timeout_ms": milliseconds(min(patience, self._deadline - now())),
+                              "traceparent": self._traceparent}
+            if self._write:
+                header |= self._write.header() | {"first_try": before is Outcome.NOT_APPLIED}
+            self._outcome = Outcome.UNKNOWN
+            return {"header": header, **self._request}
+
         try:
-            response = await connection.call(self._name, {"header": header, **self._request},
-                                             patience)
+            response = await connection.call(self._name, compose, patience, self._deadline)
         except FlotillaError as error:
             if error.reason in _STORED_FAILURES:
                 self._outcome = Outcome.NOT_APPLIED

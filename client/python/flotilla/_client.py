@@ -5,7 +5,6 @@ from __future__ import annotations
 import contextlib
 import functools
 import inspect
-import weakref
 from collections.abc import Callable, Coroutine, Iterable, Iterator
 from typing import Any, Concatenate, Generic, ParamSpec, Self, TypeVar
 
@@ -15,6 +14,7 @@ from ._leases import AsyncLeadership, AsyncLease, AsyncLock
 from ._login import Credentials
 from ._loop_thread import LoopThread
 from ._multi_key import Scan
+from ._process import Finalizer
 from ._timing import Duration
 from ._transact import AsyncTx, Attempts, TxWrites
 from ._values import Condition, Entry
@@ -34,8 +34,9 @@ def _blocking(method: Callable[Concatenate[Any, P], Coroutine[Any, Any, T]]
             return argument if is_plain or not isinstance(argument, Iterable) else list(argument)
 
         named = {name: evaluated(argument) for name, argument in kwargs.items()}
-        untyped: Any = method
-        return self._run(untyped(self._inner, *map(evaluated, args), **named))
+        untyped: Any = functools.partial(method, **named)
+        positional = [evaluated(argument) for argument in args]
+        return self._thread.run(untyped(self._inner, *positional))
     return call
 
 
@@ -44,21 +45,27 @@ def _opening(method: Callable[Concatenate[Any, P], Coroutine[Any, Any, Any]],
     @functools.wraps(method)
     def call(self: Client, /, *args: P.args, **kwargs: P.kwargs) -> T:
         # Nobody else could release a lock that is acquired just before an interruption.
-        return wrap(self, self._run(method(self._inner, *args, **kwargs),
-                                    undo=lambda handle: handle._abandon()))
+        return wrap(self, self._thread.run(method(self._inner, *args, **kwargs),
+                                           undo=lambda handle: handle._abandon()))
     return call
 
 
-class _Entries(Iterator[Entry]):
+class _Part:
+    """Stays with the thread that has made it, and keeps its client from being collected."""
+
+    def __init__(self, client: Client, inner: Any) -> None:
+        self._client, self._thread, self._inner = client, client._thread, inner
+
+
+class _Entries(_Part, Iterator[Entry]):
     """After an error, a generator would end as if the scan were complete. This one goes on."""
 
-    def __init__(self, client: Client, scan: Scan) -> None:
-        self._run, self._scan = client._run, scan
+    _inner: Scan
 
     def __next__(self) -> Entry:
-        if not self._scan._entries and not self._run(self._scan._fill()):
+        if not self._inner._entries and not self._thread.run(self._inner._fill()):
             raise StopIteration
-        return self._scan._entries.popleft()
+        return self._inner._entries.popleft()
 
 
 def _iterating(method: Callable[Concatenate[Any, P], Scan]
@@ -74,23 +81,20 @@ class Tx(TxWrites):
 
     def __init__(self, client: Client, inner: AsyncTx) -> None:
         super().__init__(inner._buffer)
-        self._run, self._inner = client._run, inner
+        self._thread, self._inner = client._thread, inner
 
     get = _blocking(AsyncTx.get)
     get_many = _blocking(AsyncTx.get_many)
     scan = _blocking(AsyncTx.scan)
 
 
-class _Handle:
-    def __init__(self, client: Client, inner: Any) -> None:
-        self._run, self._inner = client._run, inner
-
+class _Handle(_Part):
     def __enter__(self) -> Self:
         return self
 
     def __exit__(self, *error: object) -> None:
         with contextlib.suppress(ClientClosed):
-            self._run(self._inner.__aexit__(*error))
+            self._thread.run(self._inner.__aexit__(*error))
 
 
 class Watch(_Handle, Generic[T]):
@@ -100,11 +104,11 @@ class Watch(_Handle, Generic[T]):
 
     def __init__(self, client: Client, inner: AsyncWatch[T]) -> None:
         super().__init__(client, inner)
-        weakref.finalize(self, client._thread.post, inner._abandon).atexit = False
+        self._finalizer = Finalizer(functools.partial(self._thread.post, inner._abandon))
 
     def next(self, timeout: Duration | None = None) -> T:
         """Raises TimeoutError if nothing arrives in time. The watch then goes on."""
-        return self._run(self._inner.next(timeout), undo=self._inner._put_back)
+        return self._thread.run(self._inner.next(timeout), undo=self._inner._put_back)
 
     def close(self) -> None:
         self.__exit__(None)
@@ -147,8 +151,13 @@ class Lease(_Handle):
 
     wait_lost = _blocking(AsyncLease.wait_lost)
     put = _blocking(AsyncLease.put)
-    release = _blocking(AsyncLease.release)
     detach = _blocking(AsyncLease.detach)
+
+    def release(self) -> None:
+        """Ends the lease and deletes its keys. If this fails, the lease runs out."""
+        # A finalizer may come after the client's own, which has released the lease.
+        if not self._thread.has_expired:
+            self._thread.run(self._inner.release())
 
 
 class Lock(Lease):
@@ -179,10 +188,10 @@ class Client:
                  credentials: Credentials | None = None, timeout: Duration | None = None,
                  zone: str | None = None,
                  traceparent: Callable[[], str | None] | None = None) -> None:
-        self._inner = AsyncClient(endpoints, credentials=credentials, timeout=timeout, zone=zone,
-                                  traceparent=traceparent)
-        self._thread = LoopThread(self._inner.close)
-        weakref.finalize(self, self._thread.stop).atexit = False
+        # The parent's threads stay, because their finalizers would act on the parent's event loop.
+        self._threads: list[tuple[LoopThread, Finalizer]] = []
+        self._keep(LoopThread(AsyncClient(endpoints, credentials=credentials, timeout=timeout,
+                                          zone=zone, traceparent=traceparent)))
 
     def __enter__(self) -> Self:
         return self
@@ -222,19 +231,29 @@ class Client:
         """
         attempts = Attempts(timeout, max_attempts)
         while True:
-            tx = AsyncTx(self._inner._core)
+            tx, run = AsyncTx(self._inner._core), self._thread.run
             try:
                 result = function(Tx(self, tx))
             except Exception:
-                if self._run(attempts.finish(tx, commit=False)):
+                if run(attempts.finish(tx, commit=False)):
                     raise
             else:
                 if inspect.iscoroutine(result):
                     result.close()
                     raise TypeError("an async function needs AsyncClient.transact")
-                if self._run(attempts.finish(tx, commit=True)):
+                if run(attempts.finish(tx, commit=True)):
                     return result
 
-    def _run(self, work: Coroutine[Any, Any, T], undo: Callable[[T], object] | None = None) -> T:
-        # Handles keep this method, and through it the client, from being collected.
-        return self._thread.run(work, undo)
+    @property
+    def _thread(self) -> LoopThread:
+        last = self._threads[-1][0]
+        if (thread := last.current()) is not last:
+            self._keep(thread)
+        return thread
+
+    @property
+    def _inner(self) -> AsyncClient:
+        return self._thread.client
+
+    def _keep(self, thread: LoopThread) -> None:
+        self._threads.append((thread, Finalizer(thread.expire)))

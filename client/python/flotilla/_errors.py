@@ -1,10 +1,10 @@
 """The library's exceptions, and how the errors of nodes and of gRPC become them."""
 
+import base64
 import contextlib
 import enum
+import urllib.parse
 from typing import Any
-
-import grpc
 
 from ._codec import decode
 from ._schema import REASONS
@@ -103,7 +103,11 @@ class ClientClosed(FlotillaError):
     reason = "CLIENT_CLOSED"
 
 
-_CODES = {code.value[0]: code.name for code in grpc.StatusCode}
+_CODES = dict(enumerate("""
+    OK CANCELLED UNKNOWN INVALID_ARGUMENT DEADLINE_EXCEEDED NOT_FOUND ALREADY_EXISTS
+    PERMISSION_DENIED RESOURCE_EXHAUSTED FAILED_PRECONDITION ABORTED OUT_OF_RANGE UNIMPLEMENTED
+    INTERNAL UNAVAILABLE DATA_LOSS UNAUTHENTICATED""".split()))
+_BY_HTTP_STATUS: dict[str, type[FlotillaError]] = {"401": Unauthenticated, "403": PermissionDenied}
 _BY_REASON: dict[str, type[FlotillaError]] = {
     "TXN_CONFLICT": Conflict, "SNAPSHOT_LOST": SnapshotLost, "COMPACTED": Compacted,
     "LEASE_NOT_FOUND": LeaseLost, "UNSUPPORTED": Unsupported, "REPLICA_FAILED": Unavailable,
@@ -132,13 +136,17 @@ def from_node(details: Any) -> FlotillaError:
     return error
 
 
-def from_grpc(address: str, failure: Any) -> FlotillaError:
-    status = dict(failure.trailing_metadata() or ()).get("grpc-status-details-bin", b"")
-    with contextlib.suppress(LookupError):
+def from_headers(address: str, headers: dict[str, str]) -> FlotillaError:
+    """Takes the headers that have ended a stream."""
+    with contextlib.suppress(LookupError, ValueError):
+        status = base64.b64decode(headers["grpc-status-details-bin"] + "==")
         for detail in decode("google.rpc.Status", status).details:
             if detail.type_url.endswith("/flotilla.v1.Error"):
                 return from_node(decode("Error", detail.value))
+    if (http := headers.get(":status", "200")) != "200" and "grpc-status" not in headers:
+        return _BY_HTTP_STATUS.get(http, Unavailable)(f"{address}: HTTP status {http}")
+    if (code := _CODES.get(int(headers.get("grpc-status", 0)), "UNKNOWN")) == "OK":
+        return Unavailable(f"{address} closed the connection")
     # Without details, UNIMPLEMENTED comes from a wrong port or a proxy that has lost its route.
-    code = failure.code().name
     kind = _BY_CODE.get("UNAVAILABLE" if code == "UNIMPLEMENTED" else code, Unavailable)
-    return kind(f"{address}: {failure.details() or code}")
+    return kind(f"{address}: {urllib.parse.unquote(headers.get('grpc-message', code))}")

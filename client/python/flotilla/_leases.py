@@ -47,7 +47,8 @@ class AsyncLease(Handle):
         left = self._renewed_at + _LOST_AFTER * self._ttl - now()
         if left <= 0:
             self._has_run_out = True
-        is_over = self._has_run_out or self._ended.is_set() or self._is_of_old_cluster()
+        is_over = (self._has_run_out or self._ended.is_set() or self._is_of_old_cluster()
+                   or self._core.is_inherited)
         return 0.0 if is_over else left
 
     @property
@@ -76,6 +77,7 @@ class AsyncLease(Handle):
 
     async def release(self) -> None:
         """Ends the lease and deletes its keys. If this fails, the lease runs out."""
+        self._core.check_owner()
         self._is_detached = False
         self._abandon()
         assert self._revocation is not None
@@ -118,6 +120,7 @@ class AsyncLease(Handle):
         return self._cluster_id != self._core.nodes.cluster_id
 
     def _check_held(self) -> None:
+        self._core.check_owner()
         if self._core.is_closing:
             raise ClientClosed("the client is closed")
         if self.lost:
@@ -126,7 +129,7 @@ class AsyncLease(Handle):
             raise LeaseLost(loss.message, loss.reason)
 
     def _end(self, loss: LeaseLost | None = None) -> None:
-        if self._ended.is_set():
+        if self._ended.is_set() or self._core.is_inherited:
             return
         if self._is_of_old_cluster():
             loss = LeaseLost("the client has moved to a restored cluster")
@@ -137,7 +140,8 @@ class AsyncLease(Handle):
 
     def _abandon(self) -> None:
         self._end()
-        self._revocation = self._revocation or self._core.spawn(self._revoke())
+        if not self._revocation and not self._core.is_inherited:
+            self._revocation = self._core.spawn(self._revoke())
 
     async def _revoke(self) -> None:
         is_first, self._has_tried_revoking = not self._has_tried_revoking, True

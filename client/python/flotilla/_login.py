@@ -6,11 +6,14 @@ import base64
 import codecs
 import contextlib
 import dataclasses
+import io
 import os
 import re
+import ssl
 from typing import NamedTuple
 
 from ._errors import InvalidRequest
+from ._tls import tls_context
 
 Path = str | os.PathLike[str]
 _FILE_BYTES_MAX = 4 << 20
@@ -38,14 +41,21 @@ class Credentials:
             for name in ("certs", "ca_file", "cert_file", "key_file", "user", "password", "token")})
 
 
+@dataclasses.dataclass(frozen=True)
+class Tls:
+    pems: tuple[bytes, ...] = dataclasses.field(repr=False)  # the CAs, and any key and certificate
+    context: ssl.SSLContext = dataclasses.field(compare=False)
+
+
 class Identity(NamedTuple):
-    tls: tuple[bytes, ...]  # nothing; the CAs; or the CAs, the key and the certificate
+    tls: Tls | None
     authorization: str
 
 
 def _read(path: Path) -> bytes:
     try:
-        with open(path, "rb") as file:
+        # The builtin `open` is gone when the last finalizers of a program run.
+        with io.open(path, "rb") as file:
             return file.read(_FILE_BYTES_MAX).removeprefix(codecs.BOM_UTF8)
     except OSError as error:
         raise InvalidRequest(f"cannot read {path}: {error.strerror}") from None
@@ -54,7 +64,6 @@ def _read(path: Path) -> bytes:
 def _read_pem(source: Path, label: str) -> bytes:
     is_text = "-----BEGIN" in str(source)
     pem = str(source).encode() if is_text else _read(source)
-    # Given an empty CA file, gRPC would trust the system's CAs.
     if not re.search(rf"-----END (RSA |EC )?{label}-----".encode(), pem) or b",ENCRYPTED" in pem:
         name = "the text" if is_text else source
         raise InvalidRequest(f"{name} holds no unencrypted {label.lower()} in PEM format")
@@ -83,14 +92,14 @@ class Login:
             raise InvalidRequest("a client certificate needs cert_file and key_file, and also "
                                  "ca_file or certs")
         self._files = (ca, "CERTIFICATE"), (key, "PRIVATE KEY"), (certificate, "CERTIFICATE")
-        self.identity = Identity(self._read_tls(), self._read_authorization())
+        self.identity = Identity(self._read_tls(None), self._read_authorization())
         if given.user and not (certificate or self.identity.authorization):
             raise InvalidRequest(f"user {given.user} needs a password, a token or a certificate")
 
     def reload_tls(self) -> None:
         # A renewal may be half done.
         with contextlib.suppress(InvalidRequest):
-            self.identity = self.identity._replace(tls=self._read_tls())
+            self.identity = self.identity._replace(tls=self._read_tls(self.identity.tls))
 
     def renew(self, refused: Identity) -> bool:
         """Returns whether there are other credentials to try.
@@ -103,8 +112,9 @@ class Login:
                 self.identity = self.identity._replace(authorization=self._read_authorization())
         return self.identity != refused
 
-    def _read_tls(self) -> tuple[bytes, ...]:
-        return tuple(_read_pem(source, label) for source, label in self._files if source)
+    def _read_tls(self, known: Tls | None) -> Tls | None:
+        pems = tuple(_read_pem(source, label) for source, label in self._files if source)
+        return known if pems == (known.pems if known else ()) else Tls(pems, tls_context(*pems))
 
     def _read_authorization(self) -> str:
         given = self._given

@@ -56,7 +56,8 @@ class _Snapshot(Handle):
 
     def close_from_any_thread(self) -> None:
         with contextlib.suppress(RuntimeError):  # The event loop is closed.
-            self._loop.call_soon_threadsafe(self._abandon)
+            if not self._core.is_inherited:
+                self._loop.call_soon_threadsafe(self._abandon)
 
     def _abandon(self) -> None:
         if self in self._core.handles:

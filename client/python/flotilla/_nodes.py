@@ -4,15 +4,17 @@ import asyncio
 import contextlib
 import copy
 import math
-import os
 import random
 import weakref
+from collections.abc import Coroutine
 from typing import Any
 
 from ._connection import Connection
 from ._errors import ClientClosed, FlotillaError, Unauthenticated, Unavailable
+from ._process import Process, this_process
+from ._resolver import Resolver, Target
 from ._settings import Settings
-from ._timing import now, wait_at_most
+from ._timing import now
 
 # The next address is tried after this long, while the earlier attempts go on.
 _HEAD_START_SECONDS = 0.2
@@ -28,17 +30,21 @@ class Nodes:
         self._settings = settings
         self.cluster_id = 0
         self._zones: dict[str, str] = {}  # by the addresses that the nodes advertise
-        self._tried_at: dict[str, float] = {}
+        self._tried_at: dict[str | Target, float] = {}
+        self._resolver = Resolver()
         self._current: Connection | None = None
         self._connections: weakref.WeakSet[Connection] = weakref.WeakSet()
         self._search: asyncio.Task[FlotillaError | None] | None = None
-        self._dials: dict[str, asyncio.Task[None]] = {}
+        self._dials: dict[str | Target, asyncio.Task[None]] = {}
         self._refresh: asyncio.Task[None] | None = None
         self._seek_zone_at = self._refresh_at = 0.0
         self._refusal: FlotillaError | None = None
         self._is_closed = False
         self._silence = Unavailable(f"no answer from {', '.join(settings.endpoints)}")
         self.last_error: FlotillaError = self._silence
+
+    def learn_from(self, other: "Nodes") -> None:
+        self.cluster_id, self._zones = other.cluster_id, other._zones
 
     async def connection(self, avoid: Connection | None = None) -> Connection:
         """Returns `avoid` only if no new connection can be made."""
@@ -77,13 +83,12 @@ class Nodes:
             dial.cancel()
         if tasks := [task for task in (self._search, self._refresh, *self._dials.values()) if task]:
             await asyncio.wait(tasks)
-        deadline = now() + self._settings.timeout
         for connection in list(self._connections):
-            await wait_at_most(deadline - now(), connection.closed)
+            await connection.wait_closed()
 
-    def abandon(self, process: int, loop: asyncio.AbstractEventLoop) -> None:
+    def abandon(self, process: Process, loop: asyncio.AbstractEventLoop) -> None:
         """Closes the connections of a client that has been collected, on whichever thread."""
-        if self._is_closed or process != os.getpid():
+        if self._is_closed or process != this_process():
             return
         try:
             loop.call_soon_threadsafe(self._disconnect)
@@ -96,12 +101,12 @@ class Nodes:
             connection.close(ClientClosed("the client is closed"))
 
     def _usable(self) -> Connection | None:
-        return self._current if self._current and not self._current.failure else None
+        return self._current if self._current and self._current.takes_calls else None
 
     def _start_search(self) -> asyncio.Task[FlotillaError | None]:
         if self._search is None or self._search.done():
             if self._current:
-                self._tried_at[self._current.address] = now()
+                self._tried_at[self._current.address] = self._tried_at[self._current.target] = now()
             self._search = asyncio.create_task(self._try_each_address(self._current))
         return self._search
 
@@ -124,35 +129,50 @@ class Nodes:
             self._dials = {to: dial for to, dial in self._dials.items() if not dial.done()}
             if address not in self._dials and not is_over():
                 self._tried_at[address] = now()
-                self._dials[address] = asyncio.create_task(self._dial(address))
-                await asyncio.wait(self._dials.values(), timeout=_HEAD_START_SECONDS,
-                                   return_when=asyncio.FIRST_COMPLETED)
+                await self._give_head_start(address, self._dial(address))
         if not is_over():
             await asyncio.sleep(_ROUND_PAUSE_SECONDS)
         refusal, self._refusal = self._refusal, None
         return refusal
 
+    async def _give_head_start(self, to: str | Target, dial: Coroutine[Any, Any, None]) -> None:
+        self._dials[to] = asyncio.create_task(dial)
+        await asyncio.wait([self._dials[to]], timeout=_HEAD_START_SECONDS)
+
     async def _dial(self, address: str) -> None:
-        """Writes go only to a node that has answered, so a dead one leaves no unknown outcomes."""
-        identity, connection = self._settings.login.identity, None
+        """A name may stand for several nodes, or have an IP address that is unreachable."""
         try:
-            self._connections.add(connection := Connection(address, identity))
+            targets = await self._resolver.resolve(address)
+        except Unavailable as error:
+            return self._note_failure(address, error)
+        for target in sorted(targets, key=lambda each: self._tried_at.get(each, -math.inf)):
+            if not self._is_closed and (target not in self._dials or self._dials[target].done()):
+                await self._give_head_start(target, self._dial_target(target))
+
+    async def _dial_target(self, target: Target) -> None:
+        """Writes go only to a node that has answered, so a dead one leaves no unknown outcomes."""
+        identity = self._settings.login.identity
+        self._connections.add(connection := Connection(target, identity))
+        try:
             self._adopt(connection, await connection.shard_map(_CONNECT_SECONDS))
         except FlotillaError as error:
-            is_renewed = isinstance(error, Unauthenticated) and self._settings.login.renew(identity)
-            # From here, an advertised address may lead to some other server.
-            if is_renewed or address not in self._settings.endpoints:
-                return
-            if isinstance(error, (Unauthenticated, ClientClosed)):
-                self._refusal = error
-                return
             if error.reason == "UNREACHABLE" and not self.cluster_id:
                 error.message += "; check the address, and " + (
                     "the TLS files" if identity.tls else "set FLOTILLA_CERTS if the node uses TLS")
-            self.last_error = error
+            if not (isinstance(error, Unauthenticated) and self._settings.login.renew(identity)):
+                self._note_failure(target.address, error)
         finally:
-            if connection and connection is not self._current:
+            if connection is not self._current:
                 connection.retire()
+
+    def _note_failure(self, address: str, error: FlotillaError) -> None:
+        # From here, an advertised address may lead to some other server.
+        if address not in self._settings.endpoints:
+            return
+        if isinstance(error, (Unauthenticated, ClientClosed)):
+            self._refusal = error
+        else:
+            self.last_error = error
 
     async def _refresh_addresses(self, connection: Connection) -> None:
         with contextlib.suppress(FlotillaError):
@@ -181,6 +201,6 @@ class Nodes:
         if self._current:
             self._current.retire()
         self._current, self._refusal, self.last_error = connection, None, self._silence
-        for address, dial in self._dials.items():
-            if address != connection.address:
+        for to, dial in self._dials.items():
+            if to != connection.target:
                 dial.cancel()

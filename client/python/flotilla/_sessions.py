@@ -81,7 +81,7 @@ class Sessions:
         ended = self._opening = asyncio.Event()
         began = self._opening_since = now()
         try:
-            response = await connection.call("open_session", {
+            response = await connection.call("open_session", lambda: {
                 "header": {"timeout_ms": milliseconds(patience)}, "key": key, "all_shards": True},
                 patience)
         except Unsupported:

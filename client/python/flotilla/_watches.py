@@ -15,6 +15,7 @@ from ._calls import PATIENCE_SECONDS, Core, Retries
 from ._codec import Fields
 from ._errors import ClientClosed, Compacted, FlotillaError, InvalidRequest, Outcome
 from ._handles import Handle
+from ._process import forked
 from ._timing import Duration, now, wait_at_most, wait_seconds
 from ._values import Entry, decode_entry
 
@@ -100,6 +101,8 @@ class AsyncWatch(Handle, Generic[T]):
     async def next(self, timeout: Duration | None = None) -> T:
         """Raises TimeoutError if nothing arrives in time. The watch then goes on."""
         deadline = now() + wait_seconds("timeout", timeout)
+        if self._core.is_inherited:
+            raise forked()
         while not self._items:
             if self._end:
                 raise copy.copy(self._end)
@@ -120,7 +123,9 @@ class AsyncWatch(Handle, Generic[T]):
     async def __anext__(self) -> T:
         try:
             return await self.next()
-        except ClientClosed:
+        except ClientClosed as error:
+            if error.reason != ClientClosed.reason:
+                raise
             raise StopAsyncIteration from None
 
     async def _start(self, timeout: float) -> Self:
@@ -143,6 +148,8 @@ class AsyncWatch(Handle, Generic[T]):
             self._filled.set()
 
     def _abandon(self) -> None:
+        if self._core.is_inherited:
+            return
         self._task.cancel()
         self._items.clear()
         self._stop(ClientClosed("the watch is closed"))

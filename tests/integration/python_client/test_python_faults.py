@@ -423,7 +423,6 @@ def test_a_client_that_has_only_scanned_refuses_another_cluster(
         cluster.stop()
         shutil.rmtree(cluster.nodes[0].data)
         cluster.start()
-        # The stream's end is the client's only sign that gRPC would connect to another process.
         wait_until(lambda: client._inner._core.nodes._usable() is None, "the client notices", 10)
         with pytest.raises(flotilla.Unavailable, match="does not belong"):
             client.put("k", "v", timeout=2)

@@ -12,6 +12,7 @@ from chaos.clusters.grpc_cluster import ONE_SHARD, GrpcCluster
 from chaos.clusters.node import Node, wait_until_ready
 from chaos.clusters.processes import wait_until
 from flotilla import Client, Credentials
+from python_client.conftest import Run
 from web import ADA_PASSWORD, tool
 
 
@@ -56,6 +57,14 @@ def node(program: pathlib.Path, tmp_path_factory: pytest.TempPathFactory) -> Ite
         node.kill()
 
 
+@pytest.fixture
+def shared_node(node: Node, monkeypatch: pytest.MonkeyPatch) -> Node:
+    """Programs log in to the node with TLS."""
+    monkeypatch.setenv("FLOTILLA_CERTS", str(certs_of(node)))
+    monkeypatch.setenv("FLOTILLA_USER", "root")
+    return node
+
+
 def test_the_variables_of_the_cli(node: Node, monkeypatch: pytest.MonkeyPatch) -> None:
     certs = certs_of(node)
     monkeypatch.setenv("FLOTILLA_ENDPOINTS", f" https://{node.client}/,\r\n")
@@ -76,6 +85,15 @@ def test_the_variables_of_the_cli(node: Node, monkeypatch: pytest.MonkeyPatch) -
             assert not re.search("ädä|PRIVATE|token=", repr(Credentials.from_environment()))
 
 
+def test_a_user_with_one_connection_keeps_a_lock(node: Node) -> None:
+    as_root(node, "user", "add", "eve", "--role", "shop", stdin=ADA_PASSWORD)
+    as_root(node, "user", "limit", "eve", "--connections", 1)
+    wait_until(lambda: not is_refused(node, user="eve", password=ADA_PASSWORD), "she may log in")
+    with connect(node, user="eve", password=ADA_PASSWORD) as client:
+        with client.lock("shop/eve", ttl=3) as lock:
+            assert not lock.wait_lost(4)
+
+
 def test_bad_settings(node: Node, monkeypatch: pytest.MonkeyPatch) -> None:
     for text, credentials in {
             "cannot read": {"certs": node.folder}, "PEM": {"ca_file": node.log},
@@ -92,6 +110,42 @@ def test_bad_settings(node: Node, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("FLOTILLA_TIMEOUT", "soon")
     with pytest.raises(flotilla.InvalidRequest, match="FLOTILLA_TIMEOUT"):
         Client(node.client)
+
+
+def test_a_finalizer_connects_at_the_end_of_the_program(run: Run) -> None:
+    assert run("""
+        import flotilla
+
+        class Last:
+            def __del__(self):
+                print(client.get("none"), flotilla.Client().get("none"))
+
+        client, last = flotilla.Client(), Last()
+        client.get("none")
+        """) == "None None"
+
+
+def test_a_fork_waits_until_no_thread_is_in_openssl(run: Run) -> None:
+    assert run("""
+        import os, threading, flotilla
+        entered, forked, left = (threading.Event() for _ in range(3))
+
+        def linger(frame, event, function):
+            if event == "c_call" and function.__name__ == "do_handshake" and not entered.is_set():
+                entered.set()
+                forked.wait(0.2)
+                left.set()
+
+        threading.setprofile(linger)
+        client = flotilla.Client()
+        threading.Thread(target=client.get, args=["none"], daemon=True).start()
+        assert entered.wait(30)
+        if os.fork():
+            forked.set()
+            os.wait()
+        else:
+            print(left.is_set(), client.get("none"))
+        """) == "True None"
 
 
 def test_refusals(node: Node, tmp_path: pathlib.Path) -> None:

@@ -1,24 +1,20 @@
 """The Python library as users get it: installed from a wheel, in programs of their own."""
 
-import os
 import pathlib
 import re
 import shutil
 import subprocess
 import sys
 import textwrap
-from collections.abc import Callable
 
 import pytest
 from google.protobuf import descriptor_pb2, descriptor_pool
 
 from chaos.clients.installation import PIP_OPTIONS, install_python
 from chaos.clusters import python_api
-from chaos.clusters.node import Node
 from chaos.clusters.python_api import SOURCE, api
 from flotilla import Client, EventType, Outcome, _codec, _schema
-
-Run = Callable[[str], str]
+from python_client.conftest import Run
 
 
 @pytest.fixture(scope="module")
@@ -32,18 +28,6 @@ def python(tmp_path_factory: pytest.TempPathFactory) -> pathlib.Path:
     wheel = directory / f"flotilla_client-{version}-py3-none-any.whl"
     assert wheel.exists(), "pyproject.toml and CMakeLists.txt must have the same version"
     return install_python(directory / "venv", str(wheel))
-
-
-@pytest.fixture
-def run(python: pathlib.Path, shared_node: Node, tmp_path: pathlib.Path) -> Run:
-    def run(program: str) -> str:
-        (tmp_path / "main.py").write_text(textwrap.dedent(program))
-        done = subprocess.run(
-            [python, "main.py"], cwd=tmp_path, capture_output=True, text=True, timeout=60,
-            env=dict(os.environ, FLOTILLA_ENDPOINTS=shared_node.client, FLOTILLA_TIMEOUT="30s"))
-        assert (done.returncode, done.stderr) == (0, "")
-        return done.stdout.strip()
-    return run
 
 
 def test_the_schema_is_that_of_the_proto_files(tmp_path: pathlib.Path) -> None:
@@ -87,13 +71,13 @@ def test_the_readme(run: Run) -> None:
     assert run(program) == "b'hello'"
 
 
-def test_it_needs_no_protobuf_and_hides_no_stubs(run: Run, tmp_path: pathlib.Path) -> None:
+def test_it_needs_no_other_package_and_hides_no_stubs(run: Run, tmp_path: pathlib.Path) -> None:
     protos = SOURCE / "proto"
     python_api._compile(protos, list(protos.glob("flotilla/v1/*.proto")), tmp_path)
     assert run("""
         import sys, flotilla
         flotilla.Client().put("k", "v")
-        assert "google.protobuf" not in sys.modules
+        assert not {"grpc", "google.protobuf"} & set(sys.modules)
         from flotilla.v1 import kv_pb2, kv_service_pb2_grpc
         print(kv_pb2.GetRequest(key=b"k"))
         """) == 'key: "k"'
@@ -182,39 +166,3 @@ def test_an_async_client_that_is_dropped_leaves_no_threads(run: Run) -> None:
             thread.join()
         print(threading.active_count())
         """) == "1"
-
-
-def grpc_blocks_fork(address: str) -> bool:
-    """That of Debian 13 does, also without our library."""
-    program = (f"import grpc, os, signal; channel = grpc.insecure_channel({address!r});"
-               "grpc.channel_ready_future(channel).result(30);"
-               "signal.alarm(5); os.fork(); os._exit(0)")
-    done = subprocess.run([sys.executable, "-c", program], capture_output=True, check=False)
-    return b"idle before forking" in done.stderr
-
-
-def test_fork(run: Run, client: Client, shared_node: Node) -> None:
-    if grpc_blocks_fork(shared_node.client):
-        pytest.skip("with this grpcio, fork never returns while a channel is open")
-    assert run("""
-        import os, sys, warnings, flotilla
-        warnings.filterwarnings("ignore", "This process .* is multi-threaded")
-
-        def in_child(client):
-            if os.fork():
-                assert os.wait()[1] == 0
-                return
-            try:
-                print(client.increment("n"))
-            except flotilla.ClientClosed as error:
-                print(error.reason)
-            sys.exit()
-
-        with flotilla.Client() as client:
-            in_child(client)
-            with client.lock("l") as lock:
-                in_child(client)
-                in_child(flotilla.Client())
-                assert client.txn([lock.fence]) and client.increment("n") == 2
-        in_child(flotilla.Client())
-        """).split() == ["1", "FORKED", "FORKED", "3"]
