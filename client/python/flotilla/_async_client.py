@@ -6,7 +6,7 @@ from typing import Any, Self, TypeVar
 from . import _multi_key
 from ._calls import Core
 from ._codec import Fields
-from ._errors import FlotillaError, InvalidRequest, Outcome
+from ._errors import FlotillaError, InvalidRequest, Outcome, with_outcome
 from ._handles import opens
 from ._leases import AsyncLeadership, AsyncLease, AsyncLock
 from ._login import Credentials
@@ -123,7 +123,7 @@ class AsyncClient:
                 page = await self._core.call("delete_range", request, timeout)
             except FlotillaError as error:
                 if "page_token" in request:
-                    error.outcome = Outcome.UNKNOWN
+                    raise with_outcome(error, Outcome.UNKNOWN) from None
                 raise
             deleted += page.deleted
             if not page.next_page_token:

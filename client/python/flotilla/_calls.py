@@ -15,7 +15,7 @@ from ._backlog import Room
 from ._codec import Fields
 from ._connection import URGENT, Connection
 from ._errors import (ClientClosed, FlotillaError, Outcome, ResourceExhausted, Unauthenticated,
-                      Unavailable, is_transient)
+                      Unavailable, is_transient, with_outcome)
 from ._handles import Handle
 from ._nodes import Nodes
 from ._process import Process, forked, this_process
@@ -206,8 +206,7 @@ class _Call:
             if connection and now() - connection.unserved_since > self._retries.patience:
                 self._retries.leave_node()
         is_write = self._key is not None or self._name in _WRITES_OUTSIDE_SESSIONS
-        error.outcome = self._outcome if is_write else Outcome.NOT_APPLIED
-        raise error
+        raise with_outcome(error, self._outcome if is_write else Outcome.NOT_APPLIED)
 
     async def _retry(self) -> Any:
         while True:

@@ -124,6 +124,14 @@ def is_transient(error: FlotillaError) -> bool:
             and error.reason not in ("DISK_FULL", "QUOTA_EXCEEDED"))
 
 
+def with_outcome(error: FlotillaError, outcome: Outcome) -> FlotillaError:
+    """A conflict promises that nothing was applied, so it cannot explain any other outcome."""
+    if isinstance(error, Conflict) and outcome is not Outcome.NOT_APPLIED:
+        return Unavailable(error.message, "DEADLINE_EXCEEDED", outcome)
+    error.outcome = outcome
+    return error
+
+
 def from_node(details: Any) -> FlotillaError:
     """Takes a flotilla.v1.Error. A reason of a later release is handled by its code."""
     reason = REASONS.get(details.reason, f"REASON_{details.reason}")

@@ -224,12 +224,9 @@ class Attempts:
 
     async def finish(self, tx: AsyncTx, *, commit: bool) -> bool:
         """Returns False when it is time to run the function again."""
-        try:
+        with contextlib.suppress(Conflict):
             if await tx._finish(commit):
                 return True
-        except Conflict as error:
-            if error.outcome is not Outcome.NOT_APPLIED:
-                raise
         longest = _PAUSES[min(self._count, len(_PAUSES) - 1)] * min(now() - tx._began, 0.1)
         self._count += 1
         if self._count == self._most or now() >= self._deadline:

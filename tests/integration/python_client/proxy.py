@@ -21,6 +21,7 @@ class Proxy(grpc.GenericRpcHandler):
         self.losses: collections.Counter[str] = collections.Counter()
         self.is_silent, self.hides_nodes = False, True
         self.change_operation: Callable[[Any], None] = lambda _: None
+        self.change_result: Callable[[Any], None] = lambda _: None
         self.is_delivered: Callable[[Any], bool] = lambda _: True
         self.operations: list[Any] = []
         self._server = grpc.server(concurrent.futures.ThreadPoolExecutor(32), [self])
@@ -50,10 +51,13 @@ class Proxy(grpc.GenericRpcHandler):
                     shard_map.ClearField("nodes")
                     data = shard_map.SerializeToString()
                 if method.endswith("Pipeline"):
-                    for result in api.kv.PipelineResponse.FromString(data).results:
+                    response = api.kv.PipelineResponse.FromString(data)
+                    for result in response.results:
+                        self.change_result(result)
                         if self.losses[name := result.WhichOneof("result")]:
                             self.losses[name] -= 1
                             return
+                    data = response.SerializeToString()
                 if not self.is_silent:
                     yield data
 

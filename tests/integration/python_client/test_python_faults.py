@@ -19,6 +19,7 @@ import flotilla
 from chaos.clusters import addresses
 from chaos.clusters.grpc_cluster import ONE_SHARD, GrpcCluster
 from chaos.clusters.processes import wait_until
+from chaos.clusters.python_api import api
 from flotilla import AsyncClient, Client, Op, Outcome
 from python_client.proxy import Proxy
 from releases.test_released_data import FLAGS, RECORDINGS, Store, unpack
@@ -60,6 +61,30 @@ def test_a_write_is_unknown_only_if_it_was_sent(proxy: Proxy, proxied: Client) -
     with Client(f"{addresses.LOOPBACK}:{addresses.free_ports(1)[0]}", timeout=0.2) as nowhere:
         for call in (nowhere.increment, nowhere.lock, nowhere.watch):
             assert failure_of(call, "k") == (unavailable, Outcome.NOT_APPLIED)
+
+
+def refuse_as_conflict(result: Any) -> None:
+    result.error.CopyFrom(api.error.Error(code=10, reason=api.error.REASON_TXN_CONFLICT,
+                                          outcome=api.error.OUTCOME_NOT_APPLIED))
+
+
+def test_a_conflict_does_not_explain_a_later_attempt(proxy: Proxy, proxied: Client) -> None:
+    proxy.change_result = refuse_as_conflict
+    proxy.is_delivered = lambda _: len(proxy.headers("txn")) < 2
+    assert failure_of(proxied.batch, [Op.delete("a"), Op.delete("b")], timeout=0.9) == (
+        flotilla.Unavailable, Outcome.UNKNOWN)
+
+
+def test_a_conflict_does_not_explain_a_partial_range_delete(proxy: Proxy, proxied: Client) -> None:
+    def change(result: Any) -> None:
+        if len(proxy.headers("delete_range")) == 1:
+            result.delete_range.next_page_token = b"the second page"
+        else:
+            refuse_as_conflict(result)
+
+    proxy.change_result = change
+    assert failure_of(proxied.delete_range, "k", timeout=0.9) == (
+        flotilla.Unavailable, Outcome.UNKNOWN)
 
 
 def test_a_client_with_short_timeouts_leaves_a_silent_connection(
