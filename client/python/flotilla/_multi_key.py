@@ -1,6 +1,7 @@
 """The calls on many keys, which the client and its transactions share."""
 
 import asyncio
+import binascii
 import collections
 import contextlib
 import math
@@ -16,19 +17,40 @@ from ._values import Condition, Entry, Op, OpResult, TxnResult, decode_entry, en
 
 # The library checks these itself: a request with very many fields ends the stream for all callers.
 _PAGE_SIZE_MAX, _TXN_ITEMS_MAX = 1000, 4096
+_SLOTS = 16384
+# Only this text tells that a node has refused a read for the size of its result.
+_RESULT_TOO_LARGE = "ask for fewer keys"
 
 
 async def get_many(core: Core, keys: list[bytes], timeout: Duration | None, *,
                    snapshot: bool = False, consistency: int | None = None) -> list[Entry | None]:
     if snapshot and len(keys) > _PAGE_SIZE_MAX:
         raise InvalidRequest(f"a snapshot read has at most {_PAGE_SIZE_MAX} keys, not {len(keys)}")
+
+    async def read(some: list[bytes]) -> dict[bytes, Entry | None]:
+        try:
+            response = await core.call("snapshot_get" if snapshot else "batch_get",
+                                       {"keys": some, "consistency": consistency}, timeout)
+        except InvalidRequest as error:
+            slots = sorted(set(map(_slot_of, some)))
+            if snapshot or len(slots) == 1 or _RESULT_TOO_LARGE not in error.message:
+                raise
+        else:
+            return {key: entry_of(item.row) for key, item in zip(some, response.items, strict=True)}
+        # The keys of a slot stay together, because they are read at one instant.
+        middle = slots[len(slots) // 2]
+        return (await read([key for key in some if _slot_of(key) < middle])
+                | await read([key for key in some if _slot_of(key) >= middle]))
+
     entries: list[Entry | None] = []
-    while len(entries) < len(keys):
-        some = keys[len(entries):len(entries) + _PAGE_SIZE_MAX]
-        response = await core.call("snapshot_get" if snapshot else "batch_get",
-                                   {"keys": some, "consistency": consistency}, timeout)
-        entries += [entry_of(item.row) for _, item in zip(some, response.items, strict=True)]
+    while some := keys[len(entries):len(entries) + _PAGE_SIZE_MAX]:
+        entries += map((await read(some)).get, some)
     return entries
+
+
+def _slot_of(key: bytes) -> int:
+    tag, is_closed, _ = key.partition(b"{")[2].partition(b"}")
+    return binascii.crc_hqx(tag if tag and is_closed else key, 0) % _SLOTS
 
 
 async def txn(core: Core, conditions: Iterable[Condition], then: Iterable[Op],

@@ -34,6 +34,20 @@ def freeze(node: Node) -> None:
     os.waitpid(node.process.pid, os.WUNTRACED)
 
 
+def test_one_call_reads_more_than_fits_into_a_message(client: Client) -> None:
+    keys = [f"file/{number}" for number in range(18)]
+    for key in keys:
+        client.put(key, MEGABYTE)
+    wanted = ["none", *keys, keys[0]]
+    assert [entry and entry.key.decode() for entry in client.get_many(wanted)] == [
+        None, *wanted[1:]]
+    # Two reads would not see the slot at one instant.
+    for number in range(5):
+        client.put(f"{{slot}}{number}", MEGABYTE)
+    with pytest.raises(flotilla.InvalidRequest, match="too large"):
+        client.get_many(f"{{slot}}{number}" for number in range(5))
+
+
 def test_a_frozen_node_is_left_in_the_middle_of_uploads(
         make_cluster: Callable[..., GrpcCluster]) -> None:
     async def main() -> None:
