@@ -7,9 +7,11 @@ import codecs
 import contextlib
 import dataclasses
 import io
+import ipaddress
 import os
 import re
 import ssl
+import warnings
 from typing import NamedTuple
 
 from ._errors import InvalidRequest
@@ -17,11 +19,17 @@ from ._tls import tls_context
 
 Path = str | os.PathLike[str]
 _FILE_BYTES_MAX = 4 << 20
+_GROUPS = (("certs", "ca_file", "cert_file", "key_file"),
+           ("user", "password", "password_file", "token", "token_file"))
 
 
 @dataclasses.dataclass(frozen=True, kw_only=True)
 class Credentials:
-    """The fields are the CLI's options of the same names. A TLS file may be given as PEM text."""
+    """The fields are the CLI's options of the same names. A TLS file may be given as PEM text.
+
+    The TLS files are one group, and the user with its password or token is another. A group that
+    is left empty comes from the environment.
+    """
 
     certs: Path | None = None
     ca_file: Path | None = None
@@ -79,15 +87,31 @@ def _read_secret(path: Path | None, text: str | None) -> bytes:
     return line
 
 
+def _completed(given: Credentials) -> Credentials:
+    environment = Credentials.from_environment()
+    empty = [group for group in _GROUPS if not any(getattr(given, name) for name in group)]
+    return dataclasses.replace(given, **{name: getattr(environment, name)
+                                         for group in empty for name in group})
+
+
+def _is_loopback(address: str) -> bool:
+    host = address.rpartition(":")[0].strip("[]").lower().removeprefix("::ffff:")
+    try:
+        return ipaddress.ip_address(host).is_loopback
+    except ValueError:
+        return host.rstrip(".").rpartition(".")[2] == "localhost"
+
+
 class Login:
     def __init__(self, given: Credentials) -> None:
-        self._given = given
+        self._given = given = _completed(given)
+        self._has_warned = False
         ca, key, certificate = given.ca_file, given.key_file, given.cert_file
         if given.certs:
             ca = ca or os.path.join(given.certs, "ca.crt")
             stem = os.path.join(given.certs, f"client-{given.user}")
             if given.user and not certificate and os.path.exists(f"{stem}.crt"):
-                key, certificate = f"{stem}.key", f"{stem}.crt"
+                key, certificate = key or f"{stem}.key", f"{stem}.crt"
         if (key or certificate) and not (ca and key and certificate):
             raise InvalidRequest("a client certificate needs cert_file and key_file, and also "
                                  "ca_file or certs")
@@ -95,6 +119,13 @@ class Login:
         self.identity = Identity(self._read_tls(None), self._read_authorization())
         if given.user and not (certificate or self.identity.authorization):
             raise InvalidRequest(f"user {given.user} needs a password, a token or a certificate")
+
+    def warn_if_exposed(self, address: str) -> None:
+        is_plain = self.identity.authorization and not self.identity.tls
+        if is_plain and not self._has_warned and not _is_loopback(address):
+            self._has_warned = True
+            warnings.warn(f"the password or token travels to {address} in plain text; to use TLS, "
+                          "set FLOTILLA_CERTS or FLOTILLA_CA_FILE")
 
     def reload_tls(self) -> None:
         # A renewal may be half done.

@@ -151,6 +151,7 @@ class Nodes:
 
     async def _dial_target(self, target: Target) -> None:
         """Writes go only to a node that has answered, so a dead one leaves no unknown outcomes."""
+        self._settings.login.warn_if_exposed(target.address)
         identity = self._settings.login.identity
         self._connections.add(connection := Connection(target, identity))
         try:

@@ -3,6 +3,7 @@
 import pathlib
 import re
 import shutil
+import warnings
 from collections.abc import Iterator
 
 import pytest
@@ -85,6 +86,33 @@ def test_the_variables_of_the_cli(node: Node, monkeypatch: pytest.MonkeyPatch) -
             assert not re.search("ädä|PRIVATE|token=", repr(Credentials.from_environment()))
 
 
+def test_a_group_of_settings_that_is_left_empty_comes_from_the_environment(
+        node: Node, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("FLOTILLA_CERTS", str(certs_of(node)))
+    monkeypatch.setenv("FLOTILLA_USER", "ada")
+    monkeypatch.setenv("FLOTILLA_PASSWORD", ADA_PASSWORD)
+    assert not is_refused(node, certs=None, user="root")
+    assert is_refused(node, certs=None, user="ada", password="wrong")
+    monkeypatch.setenv("FLOTILLA_CERTS", "/nowhere")
+    assert not is_refused(node, certs=None, ca_file=certs_of(node) / "ca.crt")
+    with pytest.raises(flotilla.InvalidRequest, match="cannot read /nowhere"):
+        connect(node, certs=None, user="ada", password=ADA_PASSWORD)
+
+
+def test_a_password_in_plain_text_to_another_host_gives_one_warning(node: Node) -> None:
+    """A client that makes no call connects to nothing."""
+    with warnings.catch_warnings(record=True) as caught:
+        warnings.simplefilter("always")
+        login = {"user": "ada", "password": "secret"}
+        Client("localhost,127.0.0.2,[::1]", credentials=Credentials(**login))
+        Client("db1.test", credentials=Credentials(certs=certs_of(node), **login))
+        Client("db1.test")
+        assert not caught
+        Client("localhost,db1.test,db2.test", credentials=Credentials(**login))
+    warning, = caught
+    assert "db1.test:6170 in plain text" in str(warning.message)
+
+
 def test_a_user_with_one_connection_keeps_a_lock(node: Node) -> None:
     as_root(node, "user", "add", "eve", "--role", "shop", stdin=ADA_PASSWORD)
     as_root(node, "user", "limit", "eve", "--connections", 1)
@@ -98,7 +126,8 @@ def test_bad_settings(node: Node, monkeypatch: pytest.MonkeyPatch) -> None:
     for text, credentials in {
             "cannot read": {"certs": node.folder}, "PEM": {"ca_file": node.log},
             "needs a password": {"user": "ada"}, "needs a user": {"password": "p"},
-            "malformed": {"token": "a b"}, "key_file": {"cert_file": node.log}}.items():
+            "malformed": {"token": "a b"}, "key_file": {"cert_file": node.log},
+            "do not match": {"user": "root", "key_file": certs_of(node) / "ca.key"}}.items():
         with pytest.raises(flotilla.InvalidRequest, match=text):
             connect(node, **credentials)
     for endpoints in ("", f"{node.client} {node.client}", f"{node.client}000",
