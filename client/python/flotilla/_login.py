@@ -19,16 +19,14 @@ from ._tls import tls_context
 
 Path = str | os.PathLike[str]
 _FILE_BYTES_MAX = 4 << 20
-_GROUPS = (("certs", "ca_file", "cert_file", "key_file"),
-           ("user", "password", "password_file", "token", "token_file"))
+_TLS_FIELDS = ("certs", "ca_file", "cert_file", "key_file")
 
 
 @dataclasses.dataclass(frozen=True, kw_only=True)
 class Credentials:
     """The fields are the CLI's options of the same names. A TLS file may be given as PEM text.
 
-    The TLS files are one group, and the user with its password or token is another. A group that
-    is left empty comes from the environment.
+    Credentials with only a login take the TLS files from the environment.
     """
 
     certs: Path | None = None
@@ -88,10 +86,11 @@ def _read_secret(path: Path | None, text: str | None) -> bytes:
 
 
 def _completed(given: Credentials) -> Credentials:
+    """A login of the environment must not replace a certificate that the program has named."""
+    if given == Credentials() or any(getattr(given, name) for name in _TLS_FIELDS):
+        return given
     environment = Credentials.from_environment()
-    empty = [group for group in _GROUPS if not any(getattr(given, name) for name in group)]
-    return dataclasses.replace(given, **{name: getattr(environment, name)
-                                         for group in empty for name in group})
+    return dataclasses.replace(given, **{name: getattr(environment, name) for name in _TLS_FIELDS})
 
 
 def _is_loopback(address: str) -> bool:

@@ -42,7 +42,7 @@ class Settings:
             raise InvalidRequest("the list of endpoints is empty")
         self.timeout = seconds("timeout", _timeout_of_environment() if timeout is None else timeout)
         self.zone = os.getenv("FLOTILLA_ZONE", "").strip() if zone is None else zone
-        self.login = Login(expect(Credentials, credentials or Credentials()))
+        self.login = Login(expect(Credentials, credentials or Credentials.from_environment()))
         if "https://" in text.lower() and not self.login.identity.tls:
             raise InvalidRequest("an https endpoint needs a CA to verify the nodes; set "
                                  "FLOTILLA_CERTS or FLOTILLA_CA_FILE")

@@ -86,7 +86,7 @@ def test_the_variables_of_the_cli(node: Node, monkeypatch: pytest.MonkeyPatch) -
             assert not re.search("ädä|PRIVATE|token=", repr(Credentials.from_environment()))
 
 
-def test_a_group_of_settings_that_is_left_empty_comes_from_the_environment(
+def test_a_login_alone_keeps_the_tls_settings_of_the_environment(
         node: Node, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("FLOTILLA_CERTS", str(certs_of(node)))
     monkeypatch.setenv("FLOTILLA_USER", "ada")
@@ -94,7 +94,7 @@ def test_a_group_of_settings_that_is_left_empty_comes_from_the_environment(
     assert not is_refused(node, certs=None, user="root")
     assert is_refused(node, certs=None, user="ada", password="wrong")
     monkeypatch.setenv("FLOTILLA_CERTS", "/nowhere")
-    assert not is_refused(node, certs=None, ca_file=certs_of(node) / "ca.crt")
+    assert is_refused(node, certs=None, ca_file=certs_of(node) / "ca.crt")
     with pytest.raises(flotilla.InvalidRequest, match="cannot read /nowhere"):
         connect(node, certs=None, user="ada", password=ADA_PASSWORD)
 
