@@ -21,7 +21,7 @@ type Config struct {
 	Timeout time.Duration
 	// Zone sends stale reads to a replica in that zone. The default is FLOTILLA_ZONE.
 	Zone string
-	// Credentials may be nil. The environment completes them group by group.
+	// Credentials come from the environment if this is nil.
 	Credentials *Credentials
 	// Dial, if set, opens the connections to the nodes.
 	Dial func(ctx context.Context, address string) (net.Conn, error)
@@ -33,7 +33,7 @@ func getenv(name string) string { return strings.TrimRight(os.Getenv(name), "\r\
 // complete applies the environment and the defaults, and checks the result.
 func (c *Config) complete() error {
 	c.Zone = cmp.Or(c.Zone, getenv("FLOTILLA_ZONE"))
-	c.Credentials = cmp.Or(c.Credentials, new(Credentials)).completed()
+	c.Credentials = c.Credentials.completed()
 	if c.Timeout == 0 {
 		var err error
 		text := cmp.Or(getenv("FLOTILLA_TIMEOUT"), "5s")

@@ -23,8 +23,7 @@ import (
 // Credentials select TLS and a login. A token takes precedence over a password, and both over a
 // certificate. The client reads the files again when a node refuses its login.
 //
-// The first four fields are the group for TLS, and the others the group for the login. A group that
-// is left entirely empty comes from the environment.
+// Credentials with only a login take the first four fields, which select TLS, from the environment.
 type Credentials struct {
 	CertsDir     string // FLOTILLA_CERTS: has ca.crt, and perhaps client-USER.crt and its key
 	CAFile       string // FLOTILLA_CA_FILE
@@ -37,17 +36,28 @@ type Credentials struct {
 	TokenFile    string // its first line replaces Token
 }
 
-// completed returns a copy in which the environment has filled the empty groups.
-func (c Credentials) completed() *Credentials {
-	if c.CertsDir+c.CAFile+c.CertFile+c.KeyFile == "" {
-		c.CertsDir, c.CAFile = getenv("FLOTILLA_CERTS"), getenv("FLOTILLA_CA_FILE")
-		c.CertFile, c.KeyFile = getenv("FLOTILLA_CERT_FILE"), getenv("FLOTILLA_KEY_FILE")
+func credentialsFromEnvironment() *Credentials {
+	return &Credentials{
+		CertsDir: getenv("FLOTILLA_CERTS"), CAFile: getenv("FLOTILLA_CA_FILE"),
+		CertFile: getenv("FLOTILLA_CERT_FILE"), KeyFile: getenv("FLOTILLA_KEY_FILE"),
+		User: getenv("FLOTILLA_USER"), Password: getenv("FLOTILLA_PASSWORD"),
+		Token: getenv("FLOTILLA_TOKEN"),
 	}
-	if c.User == "" && !c.hasSecret() {
-		c.User, c.Password = getenv("FLOTILLA_USER"), getenv("FLOTILLA_PASSWORD")
-		c.Token = getenv("FLOTILLA_TOKEN")
+}
+
+// completed applies the environment to c, which may be nil. A login of the environment must not
+// replace a certificate that the program has named.
+func (c *Credentials) completed() *Credentials {
+	environment := credentialsFromEnvironment()
+	if c == nil {
+		return environment
 	}
-	return &c
+	own := *c
+	if own != (Credentials{}) && own.CertsDir+own.CAFile+own.CertFile+own.KeyFile == "" {
+		own.CertsDir, own.CAFile = environment.CertsDir, environment.CAFile
+		own.CertFile, own.KeyFile = environment.CertFile, environment.KeyFile
+	}
+	return &own
 }
 
 func (c Credentials) hasSecret() bool { return c.Password+c.Token+c.PasswordFile+c.TokenFile != "" }

@@ -16,7 +16,7 @@ import (
 )
 
 func logIn(t *testing.T, credentials Credentials) *Client {
-	if credentials.CAFile+credentials.CertFile != "" {
+	if credentials.User+credentials.Token+credentials.TokenFile == "" || credentials.CAFile+credentials.CertFile != "" {
 		credentials.CertsDir = os.Getenv("FLOTILLA_CERTS")
 	}
 	return connect(t, Config{Credentials: &credentials})
@@ -41,7 +41,6 @@ func TestLoginGivesTheUsersPermissions(t *testing.T) {
 func TestLoginMistakesAreNamed(t *testing.T) {
 	other, began := t.TempDir(), time.Now()
 	operate("cli", "cert", "ca", "--certs", other)
-	t.Setenv("FLOTILLA_USER", "")
 	for credentials, want := range map[Credentials]error{
 		{}:                               ErrUnauthenticated,
 		{User: "ada", Password: "wrong"}: ErrUnauthenticated,
@@ -50,8 +49,7 @@ func TestLoginMistakesAreNamed(t *testing.T) {
 		matches(t, errorOf(logIn(t, credentials).Put(within(t, 20*time.Second), "shop/k", nil)), want)
 	}
 	equal(t, time.Since(began) < 20*time.Second, true)
-	t.Setenv("FLOTILLA_CERTS", "")
-	plain := connect(t, Config{Timeout: 200 * time.Millisecond})
+	plain := connect(t, Config{Credentials: &Credentials{}, Timeout: 200 * time.Millisecond})
 	eventually(t, "the error suggests TLS", func() bool {
 		return strings.Contains(errorOf(plain.Get(ctx, "k")).Error(), "may require TLS")
 	})

@@ -97,15 +97,15 @@ func TestBadSettingsAreRefused(t *testing.T) {
 	}
 }
 
-func TestTheEnvironmentFillsEmptyGroupsOfCredentials(t *testing.T) {
+func TestALoginAloneKeepsTheTLSSettingsOfTheEnvironment(t *testing.T) {
 	t.Setenv("FLOTILLA_CERTS", "certs")
 	t.Setenv("FLOTILLA_TOKEN", "token")
 	for given, want := range map[Credentials]Credentials{
-		{}:                           {CertsDir: "certs", Token: "token"},
+		{}:                           {},
 		{User: "ada", Password: "x"}: {CertsDir: "certs", User: "ada", Password: "x"},
 		{TokenFile: "file"}:          {CertsDir: "certs", TokenFile: "file"},
-		{CAFile: "ca"}:               {CAFile: "ca", Token: "token"},
-		{KeyFile: "key"}:             {KeyFile: "key", Token: "token"},
+		{CAFile: "ca"}:               {CAFile: "ca"},
+		{KeyFile: "key"}:             {KeyFile: "key"},
 	} {
 		original, config := given, Config{Credentials: &given}
 		check(config.complete())
