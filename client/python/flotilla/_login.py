@@ -90,6 +90,10 @@ def _completed(given: Credentials) -> Credentials:
     if given == Credentials() or any(getattr(given, name) for name in _TLS_FIELDS):
         return given
     environment = Credentials.from_environment()
+    has_secret = given.password or given.password_file or given.token or given.token_file
+    if not has_secret and given.user != environment.user:
+        # The certificate would log in another user.
+        environment = dataclasses.replace(environment, cert_file=None, key_file=None)
     return dataclasses.replace(given, **{name: getattr(environment, name) for name in _TLS_FIELDS})
 
 

@@ -56,7 +56,10 @@ def _new_loop() -> asyncio.AbstractEventLoop:
     class Selector(selectors.PollSelector):
         _selector_cls = staticmethod(unpatched(select, "poll"))
 
-    return asyncio.SelectorEventLoop(Selector())
+    loop = asyncio.SelectorEventLoop(Selector())
+    # Debug mode checks the thread's id, which gevent's patches change.
+    loop.set_debug(False)
+    return loop
 
 
 class LoopThread:

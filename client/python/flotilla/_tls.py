@@ -38,6 +38,8 @@ def tls_context(authorities: bytes, *key_and_certificate: bytes) -> ssl.SSLConte
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     context.sslobject_class = _Session
     context.wrap_bio = between_forks(context.wrap_bio)  # type: ignore[assignment]
+    # The CA file may hold an intermediate CA without its root.
+    context.verify_flags |= ssl.VERIFY_X509_PARTIAL_CHAIN
     context.set_alpn_protocols(["h2"])
     try:
         context.load_verify_locations(cadata=authorities.decode("ascii", errors="ignore"))

@@ -10,6 +10,7 @@ import pathlib
 import shlex
 import ssl
 import subprocess
+import sys
 from collections.abc import Callable, Iterator
 
 import pytest
@@ -104,6 +105,11 @@ def test_nodes_with_files_of_every_form_make_a_cluster(
             page.request("GET", "/metrics")
             assert b"flotilla_certificate_warning_timestamp_seconds" in page.getresponse().read()
     assert shell.run(f"{tool} --timeout 30s get visits").stdout.strip() == "3"
+    shell.environment["PYTHONPATH"] = str(pathlib.Path(__file__).parents[3] / "client" / "python")
+    in_python = ("from flotilla import *; files = Credentials(ca_file='team.crt', "
+                 "cert_file='ada.crt', key_file='ada.key'); "
+                 "print(Client(credentials=files, timeout=30).get('visits').value)")
+    assert shell.run(f'{sys.executable} -B -c "{in_python}"').stdout == "b'3'\n"
     assert not any(node.has_logged("certificate_refused") for node in cluster.nodes)
 
 

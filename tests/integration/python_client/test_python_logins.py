@@ -93,6 +93,10 @@ def test_a_login_alone_keeps_the_tls_settings_of_the_environment(
     monkeypatch.setenv("FLOTILLA_PASSWORD", ADA_PASSWORD)
     assert not is_refused(node, certs=None, user="root")
     assert is_refused(node, certs=None, user="ada", password="wrong")
+    monkeypatch.setenv("FLOTILLA_CERT_FILE", str(certs_of(node) / "client-root.crt"))
+    monkeypatch.setenv("FLOTILLA_KEY_FILE", str(certs_of(node) / "client-root.key"))
+    with pytest.raises(flotilla.InvalidRequest, match="user bob needs a password"):
+        connect(node, certs=None, user="bob")
     monkeypatch.setenv("FLOTILLA_CERTS", "/nowhere")
     assert is_refused(node, certs=None, ca_file=certs_of(node) / "ca.crt")
     with pytest.raises(flotilla.InvalidRequest, match="cannot read /nowhere"):
