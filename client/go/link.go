@@ -35,6 +35,8 @@ type link struct {
 	outbox outbox
 	lastID uint64
 	sent   map[uint64]sentCall // by id, until the node answers
+	// A time of clock.
+	answeredAt time.Duration
 }
 
 // A sentCall outlasts its caller, so that a silent node is noticed even if all callers give up.
@@ -228,6 +230,7 @@ func (l *link) deliver(results []*wire.PipelineResult) {
 	l.isOverdue.Store(false)
 	var slowest time.Duration
 	now := clock()
+	l.answeredAt = now
 	for _, result := range results {
 		s, r := l.sent[result.Id], reply{result: result}
 		delete(l.sent, result.Id)

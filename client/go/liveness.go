@@ -39,7 +39,8 @@ func (l *link) debt(movedAt time.Duration) debt {
 	defer l.mu.Unlock()
 	d := debt{due: never, patientDue: never}
 	for _, s := range l.sent {
-		since := max(s.at, movedAt) + replyGrace
+		// What moves may be the events of a watch, so it excuses the node only for a while.
+		since := min(max(s.at, movedAt), max(s.at, l.answeredAt)+maxTransferTime) + replyGrace
 		d.due = min(d.due, since+s.timeout)
 		d.patientDue = min(d.patientDue, since+max(s.timeout, firstPatience))
 		d.transfer = min(d.transfer+time.Duration(s.size)*timePerByte, maxTransferTime)

@@ -55,7 +55,10 @@ func (c *Credentials) completed() *Credentials {
 	own := *c
 	if own != (Credentials{}) && own.CertsDir+own.CAFile+own.CertFile+own.KeyFile == "" {
 		own.CertsDir, own.CAFile = environment.CertsDir, environment.CAFile
-		own.CertFile, own.KeyFile = environment.CertFile, environment.KeyFile
+		// Without a secret, the certificate is the login, so it must be that user's.
+		if own.hasSecret() || own.User == environment.User {
+			own.CertFile, own.KeyFile = environment.CertFile, environment.KeyFile
+		}
 	}
 	return &own
 }

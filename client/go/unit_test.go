@@ -100,10 +100,12 @@ func TestBadSettingsAreRefused(t *testing.T) {
 func TestALoginAloneKeepsTheTLSSettingsOfTheEnvironment(t *testing.T) {
 	t.Setenv("FLOTILLA_CERTS", "certs")
 	t.Setenv("FLOTILLA_TOKEN", "token")
+	t.Setenv("FLOTILLA_CERT_FILE", "root")
 	for given, want := range map[Credentials]Credentials{
 		{}:                           {},
-		{User: "ada", Password: "x"}: {CertsDir: "certs", User: "ada", Password: "x"},
-		{TokenFile: "file"}:          {CertsDir: "certs", TokenFile: "file"},
+		{User: "ada", Password: "x"}: {CertsDir: "certs", CertFile: "root", User: "ada", Password: "x"},
+		{User: "ada"}:                {CertsDir: "certs", User: "ada"},
+		{TokenFile: "file"}:          {CertsDir: "certs", CertFile: "root", TokenFile: "file"},
 		{CAFile: "ca"}:               {CAFile: "ca"},
 		{KeyFile: "key"}:             {KeyFile: "key"},
 	} {
@@ -188,6 +190,12 @@ func queuedPut(l *link, shard, valueBytes int, timeLeft time.Duration) *call {
 		attempt: attempt{shard: shard, deadline: clock() + timeLeft, timeout: time.Second}}
 	l.submit(c)
 	return c
+}
+
+func TestABusyWatchDoesNotExcuseUnansweredCallsForEver(t *testing.T) {
+	l := idleLink()
+	l.sent[1] = sentCall{timeout: time.Second}
+	equal(t, l.debt(time.Hour).patientDue < 2*maxTransferTime, true)
 }
 
 func TestSmallCallsOvertakeLargeOnesAndLateOnesGoLast(t *testing.T) {
