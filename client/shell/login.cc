@@ -46,12 +46,13 @@ void AddEnvironment(Credentials& given) {
     return;
   }
   const Credentials environment = Credentials::FromEnvironment();
-  if (given.user.empty() && given.password.empty() && given.token.empty() &&
-      given.password_file.empty() && given.token_file.empty()) {
-    given = environment;
-  }
+  const bool has_secret = !given.password.empty() || !given.password_file.empty() ||
+                          !given.token.empty() || !given.token_file.empty();
+  if (!has_secret && given.user.empty()) given = environment;
   given.certs_folder = environment.certs_folder;
   given.ca_file = environment.ca_file;
+  // Without a secret, the certificate is the login, so it must be that user's.
+  if (!has_secret && given.user != environment.user) return;
   given.cert_file = environment.cert_file;
   given.key_file = environment.key_file;
 }

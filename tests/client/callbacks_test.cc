@@ -76,6 +76,17 @@ TEST_F(Callbacks, AContinuationMayRepeatARefusedCallUntilItIsAccepted) {
   EXPECT_TRUE(client_->Get("second").ok());
 }
 
+TEST_F(Callbacks, AContinuationAtAnyDepthMayTakeTheResultOfAReadyFuture) {
+  std::function<int(int)> nest = [&](int depth) {
+    return depth == 0 ? 0 : 1 + MakeReadyFuture(depth - 1).then(nest).get();
+  };
+  InCallback([&] {
+    EXPECT_EQ(nest(20), 20);
+    reached_.set_value();
+  });
+  reached_.get_future().wait();
+}
+
 struct Detached {
   // NOLINTBEGIN(readability-identifier-naming): the language prescribes these names
   struct promise_type {

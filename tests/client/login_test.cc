@@ -40,6 +40,13 @@ TEST(Login, AProgramsOwnLoginKeepsTheTlsSettingsOfTheEnvironment) {
   EXPECT_TRUE(of_another_cluster->has_plain_secret());
 }
 
+TEST(Login, AUserWithoutASecretDoesNotGetTheCertificateOfAnother) {
+  setenv("FLOTILLA_CERT_FILE", "root.crt", /*overwrite=*/1);
+  const Status refusal = Login::Of("localhost", {.user = "ada"}).status();
+  unsetenv("FLOTILLA_CERT_FILE");
+  EXPECT_NE(refusal.message().find("user ada needs a password"), std::string::npos) << refusal;
+}
+
 TEST(LoginDeathTest, APlainLoginToAnotherHostIsWarnedOfOnce) {
   const auto log_in = [] {
     WarnOfPlainLogin("near", "127.0.0.1");

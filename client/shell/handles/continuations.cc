@@ -99,13 +99,12 @@ void RunNested(ContinuationThread& thread, std::unique_ptr<Continuation> continu
 }
 
 void Postpone(ContinuationThread& thread, std::unique_ptr<Continuation> continuation) {
-  if (thread.loop == nullptr) {
-    if (thread.postponed == nullptr) thread.postponed = new Postponed;
-    return thread.postponed->push_back(std::move(continuation));
-  }
-  thread.loop->Post([continuation = std::move(continuation)]() mutable {
+  if (thread.postponed == nullptr) thread.postponed = new Postponed;
+  thread.postponed->push_back(std::move(continuation));
+  if (thread.loop == nullptr) return;
+  thread.loop->Post([] {
     const ForkMark before;
-    RunContinuation(std::move(continuation));
+    RunPostponedContinuation();
     before.AbortIfInherited();
   });
 }
@@ -116,7 +115,8 @@ void RunContinuation(std::unique_ptr<Continuation> continuation) {
   ContinuationThread& thread = this_continuation_thread;
   if (thread.depth >= kNestedContinuationsMax) return Postpone(thread, std::move(continuation));
   RunNested(thread, std::move(continuation));
-  while (thread.depth == 0 && thread.postponed != nullptr) RunPostponedContinuation();
+  if (thread.depth > 0 || thread.loop != nullptr) return;
+  while (thread.postponed != nullptr) RunPostponedContinuation();
 }
 
 bool RunPostponedContinuation() {

@@ -3,7 +3,7 @@
 // A continuation may start a call that is refused at once, whose continuation does the same, and so
 // on without end. So one that would be nested deeply is postponed. A client's thread gives it to
 // its event loop, which serves the connections in between. Any other thread runs it once the outer
-// continuations have returned.
+// continuations have returned. A thread that waits for a future runs it at once.
 #ifndef FLOTILLA_CLIENT_SHELL_HANDLES_CONTINUATIONS_H_
 #define FLOTILLA_CLIENT_SHELL_HANDLES_CONTINUATIONS_H_
 

@@ -107,9 +107,9 @@ void FutureStateBase::Wait() {
 
 bool FutureStateBase::WaitFor(std::chrono::nanoseconds limit) {
   if (IsOrphaned()) return true;
-  while (!ready() && client::RunPostponedContinuation()) {
-  }
   const auto deadline = SteadyClock::now() + limit;
+  while (!ready() && client::RunPostponedContinuation() && SteadyClock::now() < deadline) {
+  }
   uint32_t phase = phase_.fetch_or(kSleeper, std::memory_order_acq_rel) | kSleeper;
   while ((phase & kReady) == 0) {
     const auto left = deadline - SteadyClock::now();
