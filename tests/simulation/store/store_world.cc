@@ -71,6 +71,7 @@ class StoreWorld {
   void DemandProgress();
   void UseLeasesAlone();
   void Disturb();
+  void ExpireKeysAfterElection(NodeIndex leader);
   void CutAllLinks(Duration time, NodeIndex dying);
   void Drain();
   void Check();
@@ -297,6 +298,10 @@ void StoreWorld::Disturb() {
   const ShardId shard = random_.Pick(cluster_.shards().all()).shard;
   const std::optional<NodeIndex> leader = run_.host->LeaderOf(shard);
   if (!leader.has_value()) return;
+  if (options_.Has(Feature::kTtls) && !time_.GoesByMajority() && time_.HasTrueClocks() &&
+      !administrator_.has_value()) {
+    return ExpireKeysAfterElection(*leader);
+  }
   if (random_.Chance(1, 2)) {
     run_.record.Mark("expiry.leader_lost");
     // An ordinary election is shorter than the lateness that is allowed.
@@ -305,6 +310,17 @@ void StoreWorld::Disturb() {
   }
   run_.host->node(*leader)->TransferLeadership(shard, NodeOf((*leader + 1) % run_.host->size()),
                                                [](const absl::Status&) {});
+}
+
+// Without the majority's wall clocks, only the next leader's own count covers a long election. The
+// callers seldom leave a key that expires just after one.
+void StoreWorld::ExpireKeysAfterElection(NodeIndex leader) {
+  constexpr milliseconds kTtl{4'000};
+  end_of_calls_ = keys_.timeline().size();
+  outage_.WriteKeys(kTtl);
+  CutAllLinks(milliseconds(1'000), leader);
+  run_.nemesis->Crash(leader, true);
+  cluster_.runner().RunUntil(run_.world.now() + kTtl + 2 * kLatenessMax);
 }
 
 void StoreWorld::CutAllLinks(Duration time, NodeIndex dying) {

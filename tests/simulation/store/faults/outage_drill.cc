@@ -85,6 +85,11 @@ void OutageDrill::Run() {
   for (int key = 0; key < kDrillKeys; ++key) Write(kv::Delete{DrillKey(key)});
 }
 
+void OutageDrill::WriteKeys(milliseconds ttl) {
+  for (int key = 0; key < kDrillKeys; ++key)
+    Write(kv::Put{DrillKey(key), "1", static_cast<uint64_t>(ttl.count())});
+}
+
 void OutageDrill::Await(const std::string& what, const std::function<bool()>& done) {
   const Duration end = run_.world.now() + kDrillPatience;
   while (!run_.record.failed() && !done()) {

@@ -5,6 +5,7 @@
 #ifndef FLOTILLA_TESTS_SIMULATION_STORE_FAULTS_OUTAGE_DRILL_H_
 #define FLOTILLA_TESTS_SIMULATION_STORE_FAULTS_OUTAGE_DRILL_H_
 
+#include <chrono>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -29,6 +30,8 @@ class OutageDrill {
   void JumpWrongClock(Random& random);
   // Precondition: the cluster is healed and settled. A node may be down afterwards.
   void Run();
+  // Writes the drill's keys, which are spread over the shards, and leaves them to expire.
+  void WriteKeys(std::chrono::milliseconds ttl);
 
  private:
   struct Probe {
