@@ -117,6 +117,7 @@ bool DiskSpace::TakeRoomToRewrite(uint64_t bytes) {
 bool DiskSpace::IsBacklogLarge() const { return is_low_ && backlog_bytes_ >= backlog_limit_ / 2; }
 
 ReplicaSpace::~ReplicaSpace() {
+  SetProposed(0);
   SetBacklog(0, 0);
   SetTombstones(0, 0);
 }
@@ -129,6 +130,18 @@ uint64_t ReplicaSpace::RoomForEntries() const {
                     : Beyond(node_.unchecked_limit_, node_.unchecked_bytes_);
   // The entries will take as much again in the memtable.
   return room - room / 2;
+}
+
+// The followers' reserves are taken to be as large as this node's.
+uint64_t ReplicaSpace::RoomForProposals() const {
+  const uint64_t limit = std::max<uint64_t>(node_.limits().reserve / 4, kLeastBacklogBytes);
+  const uint64_t share = limit / node_.replicas_ + 1;
+  return std::min(RoomForEntries(),
+                  std::max(Beyond(limit, node_.proposed_bytes_), Beyond(share, proposed_bytes_)));
+}
+
+void ReplicaSpace::SetProposed(uint64_t unapplied_bytes) {
+  node_.proposed_bytes_ += unapplied_bytes - std::exchange(proposed_bytes_, unapplied_bytes);
 }
 
 void ReplicaSpace::OnAccepted(uint64_t entry_bytes) {

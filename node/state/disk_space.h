@@ -99,6 +99,7 @@ class DiskSpace {
 
   // Sums over all ReplicaSpace objects.
   uint64_t backlog_bytes_ = 0;
+  uint64_t proposed_bytes_ = 0;
   uint64_t tombstone_bytes_ = 0;
   uint64_t held_bytes_ = 0;
 };
@@ -118,6 +119,10 @@ class ReplicaSpace {
   // has yet to release. Returns the bytes of entries that it may still accept. On a disk that is
   // not low, those are the ones that cannot fill it before the next check.
   uint64_t RoomForEntries() const;
+  // What a leader may propose. Its followers' disks may have filled without its knowledge, and
+  // their reserves must then hold all that it has proposed and not yet applied.
+  uint64_t RoomForProposals() const;
+  void SetProposed(uint64_t unapplied_bytes);
   void OnAccepted(uint64_t entry_bytes);
   void OnApplied(uint64_t batch_bytes, uint64_t tombstone_bytes, uint64_t state_bytes);
   // The log and the memtable hold only so much any more.
@@ -143,6 +148,7 @@ class ReplicaSpace {
   void SetTombstones(uint64_t bytes, uint64_t held_bytes);
 
   DiskSpace& node_;
+  uint64_t proposed_bytes_ = 0;
   uint64_t log_bytes_ = 0;
   uint64_t unflushed_bytes_ = 0;
   uint64_t tombstone_bytes_ = 0;

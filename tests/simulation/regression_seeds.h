@@ -75,6 +75,10 @@ inline constexpr RegressionSeed kCoordinationRegressions[] = {
     {306, "the checker failed when a connection broke between two replies for the same commit"},
 };
 
+inline constexpr RegressionSeed kSpaceRegressions[] = {
+    {443, "a new leader's uncommitted deletes used up the reserves of its full followers"},
+};
+
 inline constexpr RegressionSeed kTransactionRegressions[] = {
     {575, "the checker missed an unanswered write that a shared commit had deleted again"},
     {480, "a replica that had failed as the leader went on reporting that it led"},

@@ -31,7 +31,7 @@ std::vector<NamedWorld> AllWorlds() {
       {"repair", RunRepairWorld, RequiredRepairMarks(), 20},
       {"upgrade", RunUpgradeWorld, RequiredUpgradeMarks(), 20},
       {"moving", RunMovingWorld, RequiredMovingMarks(), 20},
-      {"space", RunSpaceWorld, {}, 5},
+      {"space", RunSpaceWorld, {}, 5, kSpaceRegressions},
       // Together these get as many seeds as the store world, where each feature is rarer.
       {"expiry", store_with({kTtls, kRedis}), {}, 8},
       {"coordination", store_with({kTtls, kLeases, kWatches}), {}, 6, kCoordinationRegressions},

@@ -182,7 +182,7 @@ void LowDiskAdmission::Admit(PendingWrite write, kv::LazyCommand& command) {
   if (!decoded.ok()) return queue_(std::move(write), command);
   uint64_t bytes = BytesOfLongOperands(*decoded, shared_.applied.limits);
   if (kv::OnlyReads(decoded->operation)) {
-    // Full followers take the rest of such a request at their own pace, as they take deletes.
+    // Only this node's own disk limits such a request, because full followers pace their appends.
     if (context_.space.is_low()) bytes = View(write.request.command).size();
     std::optional<Error> refusal = TakeRoomToRewrite(bytes);
     if (refusal.has_value()) return write.Answer({.error = *std::move(refusal), .result = {}});

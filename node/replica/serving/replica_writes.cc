@@ -78,6 +78,7 @@ void ReplicaWrites::OnWriteLimit(const WriteLimit& limit) {
 }
 
 void ReplicaWrites::ProposeOrForward() {
+  CountProposed();
   if (!writes_.has_waiting()) return;
   if (shared_.IsLeader()) {
     ProposeInRound();
@@ -85,6 +86,10 @@ void ReplicaWrites::ProposeOrForward() {
     ForwardWaiting();
   }
   // Otherwise the writes wait for a reachable leader, or for their deadlines.
+}
+
+void ReplicaWrites::CountProposed() {
+  shared_.space.SetProposed(shared_.IsLeader() ? shared_.core.BytesToApply() : 0);
 }
 
 void ReplicaWrites::ProposeInRound() {
@@ -102,7 +107,7 @@ void ReplicaWrites::ProposeWaiting() {
   const MonoTime now = shared_.Now();
   const WallTime log_time = context_.env.clock.WallNow();
   while (writes_.has_waiting() && throttle_.MayPropose()) {
-    const uint64_t room = shared_.space.RoomForEntries();
+    const uint64_t room = shared_.space.RoomForProposals();
     if (room == 0) return;
     const size_t waiting_bytes = writes_.waiting_bytes();
     const std::optional<kv::Elapsed> logged = ElapsedToLog(now, log_time);
@@ -122,6 +127,7 @@ void ReplicaWrites::ProposeWaiting() {
     }
     throttle_.OnProposed(waiting_bytes - writes_.waiting_bytes());
     shared_.space.OnAccepted(waiting_bytes - writes_.waiting_bytes());
+    CountProposed();
     clock_.OnProposed(clock_.ElapsedAt(now));
     context_.metrics.entries_proposed.Add();
     context_.metrics.commands_proposed.Add(batch.size());

@@ -44,6 +44,7 @@ class ReplicaWrites {
  private:
   // Returns the time for the next entry, or nullopt while this leader waits for its peers' clocks.
   std::optional<kv::Elapsed> ElapsedToLog(MonoTime now, WallTime stamp) const;
+  void CountProposed();
   void ProposeInRound();
   void ProposeWaiting();
   void ForwardWaiting();

@@ -42,6 +42,7 @@ class SpaceWorld {
   void Load();
   void BeginMove();
   void Reshard();
+  void LeaveUncommittedEntries();
   void FillDisks();
   void FillAndFreeIdleDisk();
   void RefuseWritesOnOneDisk();
@@ -65,6 +66,7 @@ class SpaceWorld {
   void CheckKey(size_t number, bool exists);
   void Await(const std::string& what, const std::function<bool()>& is_done);
   size_t CountNodes(const std::function<bool(const node::NodeStatus&)>& is_counted) const;
+  uint64_t ReservedBytesOn(NodeIndex node) const;
   std::string DescribeDisks() const;
 
   const ShrunkLimits limits_{kSpaceScale};
@@ -191,6 +193,39 @@ void SpaceWorld::KeepTakingFreeSpace() {
                [this] { KeepTakingFreeSpace(); });
 }
 
+// The disks fill while node 0 has more uncommitted entries than a full follower usually takes. It
+// then wins the election, and can commit those entries only together with a new one.
+void SpaceWorld::LeaveUncommittedEntries() {
+  const std::vector<sharding::ShardDescriptor> shards = host_.Shards();
+  const auto led = std::ranges::find_if(
+      shards, [&](const auto& one) { return host_.LeaderOf(one.shard) == NodeIndex{0}; });
+  if (led == shards.end()) return;
+  record_.Mark("space.uncommitted_entries");
+  for (NodeIndex node = 0; node < kFilledNodes; ++node) network_.Isolate(node, kFilledNodes, true);
+  constexpr size_t kKeyBytes = 1000;
+  uint64_t keys = std::min(ReservedBytesOn(1), ReservedBytesOn(2)) * 3 / 10 / kKeyBytes;
+  for (uint64_t number = 0; keys > 0; ++number) {
+    std::string key = absl::StrCat("absent/", number);
+    key.resize(kKeyBytes, '.');
+    if (!led->slot_range.Contains(sharding::SlotOf(key))) continue;
+    --keys;
+    node::WriteRequest request;
+    request.context.deadline = host_.machine(0).clock().Now() + std::chrono::seconds(1);
+    request.command = MakeBytes(kv::EncodeCommand({.operation = kv::Delete{key}}));
+    host_.machine(0).executor().Post(
+        [node = host_.node(0), request] { node->Write(request, [](const auto&) {}); });
+  }
+  // The followers free space by shrinking their logs, and the other program takes that too.
+  for (int step = 0; step < 40; ++step) {
+    TakeFreeSpace();
+    world_.RunFor(std::chrono::milliseconds(100));
+  }
+  // The followers cannot elect each other while the link between them is still cut.
+  network_.Isolate(0, kFilledNodes, false);
+  world_.RunFor(std::chrono::seconds(3));
+  network_.Isolate(1, kFilledNodes, false);
+}
+
 // Clients go on writing until they are refused.
 void SpaceWorld::FillDisks() {
   if (plan_.fault == Fault::kClientsFill) {
@@ -203,6 +238,10 @@ void SpaceWorld::FillDisks() {
       disk.SetCapacity(disk.UsedBytes() + plan_.min_free_bytes);
     }
   } else {
+    if (plan_.fault == Fault::kProgramFills && plan_.spares_one_disk &&
+        world_.Stream("uncommitted").Chance(2, 3)) {
+      LeaveUncommittedEntries();
+    }
     is_filling_ = true;
     KeepTakingFreeSpace();
     if (random_.Chance(1, 2)) world_.RunFor(std::chrono::milliseconds(random_.Below(4'000)));
@@ -287,10 +326,9 @@ void SpaceWorld::ReturnWithLittleRoom() {
   Await("a node stays behind", [&] { return CountNodes(HasCaughtUp) == host_.size(); });
   // A copy may leave less room than its largest table needs (docs/reference/storage.md).
   uint64_t largest = 0;
-  uint64_t room = disk.UnusedBytes();
+  const uint64_t room = disk.UnusedBytes() + ReservedBytesOn(0);
   for (const std::string& path : disk.FilesBelow("/data")) {
     if (path.ends_with(".ldb")) largest = std::max<uint64_t>(largest, disk.Peek(path).size());
-    if (path.ends_with("/RESERVE")) room += disk.Peek(path).size();
   }
   if (largest + node_.space.tables < room) AwaitWell();
   disk.SetCapacity(UINT64_MAX);
@@ -455,14 +493,22 @@ size_t SpaceWorld::CountNodes(
   return count;
 }
 
+uint64_t SpaceWorld::ReservedBytesOn(NodeIndex node) const {
+  const SimDisk& disk = host_.machine(node).disk();
+  uint64_t bytes = 0;
+  for (const std::string& path : disk.FilesBelow("/data")) {
+    if (path.ends_with("/RESERVE")) bytes += disk.Peek(path).size();
+  }
+  return bytes;
+}
+
 std::string SpaceWorld::DescribeDisks() const {
   std::string text = "KiB free/reserved/log/tables:";
   for (NodeIndex node = 0; node < kFilledNodes; ++node) {
     const SimDisk& disk = host_.machine(node).disk();
-    uint64_t reserved = 0;
+    const uint64_t reserved = ReservedBytesOn(node);
     uint64_t log = 0;
     for (const std::string& path : disk.FilesBelow("/data")) {
-      if (path.ends_with("/RESERVE")) reserved += disk.Peek(path).size();
       if (path.starts_with("/data/log/")) log += disk.Peek(path).size();
     }
     absl::StrAppend(&text, " ", std::min<uint64_t>(disk.UnusedBytes() >> 10, 99'999), "/",
