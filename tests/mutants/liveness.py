@@ -137,13 +137,14 @@ MUTANTS = [
         expected=("liveness",)),
     Mutant(
         name="failed_replica_not_replaced",
-        wrong="A replica that lost its log is never replaced.",
+        wrong="A suspect replica is never replaced.",
         changes=(
             Change("node/replica/members/replica_membership.cc",
                    "    repairs_.Requested(request.failed, shared_.Now());\n",
                    "    shared_.RequestTurn();\n"),
         ),
-        expected=("liveness",)),
+        expected=("liveness",),
+        worlds=("scrub",)),
     Mutant(
         name="failed_engine_not_opened_again",
         wrong="A replica whose engine failed once does not begin again.",
