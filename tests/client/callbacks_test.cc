@@ -15,7 +15,7 @@
 namespace flotilla {
 namespace {
 
-class Callbacks : public testing::Test {
+class Callbacks : public ::testing::Test {
  protected:
   // Runs `work` on the client's thread.
   void InCallback(const std::function<void()>& work) {

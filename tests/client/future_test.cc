@@ -1,5 +1,6 @@
 #include "flotilla/future.h"
 
+#include <exception>
 #include <memory>
 #include <stdexcept>
 #include <string>
@@ -173,7 +174,9 @@ TEST(Future, AContinuationThatWasPostponedRunsWhenItIsAwaited) {
   EXPECT_EQ(WaitInContinuations(50), 50);
 }
 
-int Throw(int /*unused*/) { throw std::runtime_error("the program's own words"); }
+int Throw(int /*unused*/) {
+  std::rethrow_exception(std::make_exception_ptr(std::runtime_error("the program's own words")));
+}
 
 TEST(Future, AnExceptionSkipsLaterContinuationsAndReachesGet) {
   Promise<int> promise;

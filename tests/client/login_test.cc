@@ -54,7 +54,7 @@ TEST(LoginDeathTest, APlainLoginToAnotherHostIsWarnedOfOnce) {
     WarnOfPlainLogin("second", "192.0.2.2");
     _exit(0);
   };
-  EXPECT_EXIT(log_in(), testing::ExitedWithCode(0),
+  EXPECT_EXIT(log_in(), ::testing::ExitedWithCode(0),
               "^flotilla: warning: the password or token goes to first without TLS[^\n]*\n$");
 }
 

@@ -71,7 +71,7 @@ MUTANTS = [
            " + std::max(peak_bytes_, earlier_peak_bytes_) / kBytesPerTable", "", STUCK, "space"),
     mutant("follower_appends_without_room", "A follower's log takes the room of its flush.",
            ADMISSION, "if (shared_.space.RoomForEntries() == 0 &&", "if (false &&", STUCK, "space"),
-    mutant("proposals_outgrow_the_reserve", "A leader's entries use up a follower's reserve.", OWNER,
+    mutant("proposals_outgrow_the_reserve", "A leader's entries fill a follower's reserve.", OWNER,
            "node_.limits().reserve / 4, kLeastBacklogBytes", "UINT64_MAX / 2, kLeastBacklogBytes",
            STUCK, "space"),
     mutant("tables_are_never_dropped", "A replica waits for room for a second copy.",

@@ -81,8 +81,6 @@ std::shared_ptr<Thrown> RunAndCatch(Continuation& continuation) {
     continuation.Run();
     return nullptr;
   } catch (...) {
-    // pthread_exit unwinds with something that is no C++ exception, and must go on.
-    if (std::current_exception() == nullptr) throw;
     return ThrownOf(std::current_exception());
   }
 }

@@ -85,7 +85,11 @@ KvClient::KvClient(std::shared_ptr<internal::TransactWorkers> workers)
     : retry_queue_(client::MakeSharedInThisProcess<internal::AttemptQueue>()),
       transact_workers_(std::move(workers)) {}
 
-KvClient::KvClient(KvClient* inner) : retry_queue_(inner->retry_queue_), inner_(inner) {}
+// A literal nullptr selects this constructor too, and means a client without workers.
+KvClient::KvClient(KvClient* inner)
+    : retry_queue_(inner == nullptr ? client::MakeSharedInThisProcess<internal::AttemptQueue>()
+                                    : inner->retry_queue_),
+      inner_(inner) {}
 
 Status KvClient::Transact(const TxFunction& function, const TransactOptions& options) {
   if (Status bad = CheckTransact(function, options); !bad.ok()) return bad;
