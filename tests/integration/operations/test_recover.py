@@ -318,8 +318,10 @@ def test_a_node_that_missed_a_split_keeps_the_last_rows_of_the_child(
             client.put("b", os.urandom(250_000).hex())
             client.put("{a}padding", os.urandom(250_000).hex())
     cluster.stop()
+    # A split while a node is down may skip ids.
+    child_id, = {int(each.name) for each in (leader.data / "shards").iterdir()} - {1, 10**9}
     for node in (leader, other):
-        for manifest in (node.data / "shards/1000000").rglob("MANIFEST-*"):
+        for manifest in (node.data / "shards" / str(child_id)).rglob("MANIFEST-*"):
             manifest.unlink()
     for node in cluster.nodes:
         node.start()
@@ -327,7 +329,7 @@ def test_a_node_that_missed_a_split_keeps_the_last_rows_of_the_child(
         put(cluster.leader(), "b")
     cluster.stop()
     report = tool.recover(*(node.data for node in cluster.nodes))
-    child, = (each for each in report["shards"] if each["shard_id"] == 1_000_000)
+    child, = (each for each in report["shards"] if each["shard_id"] == child_id)
     assert (child["fate"], child.get("node_id")) == ("revived", away.number)
 
 
