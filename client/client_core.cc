@@ -11,6 +11,9 @@ namespace flotilla::client {
 namespace {
 
 FLOTILLA_LIMIT(Duration, kDiscoveryTime, 5s, 500ms);
+// A program may repeat each call that times out. If the core ended all overdue calls at once, the
+// new ones could be overdue before it has sent them.
+FLOTILLA_LIMIT(size_t, kTimeoutsAtOnce, 512, 16);
 
 }  // namespace
 
@@ -69,12 +72,15 @@ void ClientCore::EndEvents() {
 void ClientCore::OnTimer() {
   EventBatch batch(*this);
   const MonoTime now = state_.Now();
+  const size_t calls_before = pending_calls();
   while (TimerEntry* due = state_.timers.PopDue(now)) {
     if (due == &state_.map) {
       OnMapDue();
     } else {
       retrier_.OnDue(static_cast<PendingCall&>(*due), now);
     }
+    if (pending_calls() + kTimeoutsAtOnce <= calls_before)
+      return state_.timers.YieldUntil(state_.Now());
   }
 }
 

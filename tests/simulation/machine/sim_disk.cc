@@ -57,6 +57,7 @@ class SimDisk::OpenFile : public File {
 
   absl::Status Write(uint64_t offset, std::string_view data) override {
     FLOTILLA_RETURN_IF_ERROR(BeginWrite());
+    disk_.latency_ += disk_.options_.time_per_written_byte * std::ssize(data);
     if (disk_.write_watcher_) disk_.write_watcher_(path_, offset, data);
     if (holds_data_ && disk_.DrawFault(disk_.fail_next_write_, disk_.options_.write_error)) {
       ++disk_.counts_.write_errors;
