@@ -90,11 +90,11 @@ TEST_F(Callbacks, AContinuationAtAnyDepthMayTakeTheResultOfAReadyFuture) {
 struct Detached {
   // NOLINTBEGIN(readability-identifier-naming): the language prescribes these names
   struct promise_type {
-    static Detached get_return_object() { return {}; }
-    static std::suspend_never initial_suspend() { return {}; }
-    static std::suspend_never final_suspend() noexcept { return {}; }
-    static void return_void() {}
-    static void unhandled_exception() { std::terminate(); }
+    Detached get_return_object() { return {}; }
+    std::suspend_never initial_suspend() { return {}; }
+    std::suspend_never final_suspend() noexcept { return {}; }
+    void return_void() {}
+    void unhandled_exception() { std::terminate(); }
   };
   // NOLINTEND(readability-identifier-naming)
 };
