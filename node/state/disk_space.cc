@@ -124,10 +124,11 @@ ReplicaSpace::~ReplicaSpace() {
 
 uint64_t ReplicaSpace::RoomForEntries() const {
   const uint64_t limit = node_.backlog_limit_;
-  const uint64_t room =
-      node_.is_low_ ? std::max(Beyond(limit, node_.backlog_bytes_),
-                               Beyond(limit / node_.replicas_, log_bytes_ + unflushed_bytes_))
-                    : Beyond(node_.unchecked_limit_, node_.unchecked_bytes_);
+  // Any room admits a whole message, so each replica could exceed its share many times over.
+  const uint64_t of_share = std::min(Beyond(limit / node_.replicas_, log_bytes_ + unflushed_bytes_),
+                                     Beyond(2 * limit, node_.backlog_bytes_));
+  const uint64_t room = node_.is_low_ ? std::max(Beyond(limit, node_.backlog_bytes_), of_share)
+                                      : Beyond(node_.unchecked_limit_, node_.unchecked_bytes_);
   // The entries will take as much again in the memtable.
   return room - room / 2;
 }

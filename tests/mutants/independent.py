@@ -38,5 +38,5 @@ MUTANTS = [
            ("deletes its replica",)),
     mutant("full_follower_refuses_first_entry_of_term", "A new leader cannot commit old deletes.",
            "node/replica/serving/low_disk_admission.cc",
-           " == 0 && shared_.core.TermAt(last) == message.term)", " == 0)", STUCK, "space"),
+           " && shared_.core.TermAt(last) == message.term)", ")", STUCK, "space"),
 ]

@@ -70,7 +70,7 @@ MUTANTS = [
     mutant("compactions_get_no_inodes", "The inodes in reserve ignore pending work.", OWNER,
            " + std::max(peak_bytes_, earlier_peak_bytes_) / kBytesPerTable", "", STUCK, "space"),
     mutant("follower_appends_without_room", "A follower's log takes the room of its flush.",
-           ADMISSION, "if (shared_.space.RoomForEntries() == 0 &&", "if (false &&", STUCK, "space"),
+           ADMISSION, "if (!has_room &&", "if (false &&", STUCK, "space"),
     mutant("proposals_outgrow_the_reserve", "A leader's entries fill a follower's reserve.", OWNER,
            "node_.limits().reserve / 4, kLeastBacklogBytes", "UINT64_MAX / 2, kLeastBacklogBytes",
            STUCK, "space"),

@@ -76,6 +76,7 @@ inline constexpr RegressionSeed kCoordinationRegressions[] = {
 };
 
 inline constexpr RegressionSeed kSpaceRegressions[] = {
+    {108, "each replica of a full follower took a whole message, and the log could not write them"},
     {443, "a new leader's uncommitted deletes used up the reserves of its full followers"},
 };
 

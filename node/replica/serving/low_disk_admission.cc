@@ -167,9 +167,12 @@ bool LowDiskAdmission::TakeRoomToAppend(const raft::Message& message) {
   const LogIndex last = shared_.core.last_index();
   if (append == nullptr || append->entries.empty() || append->entries.back().index <= last)
     return true;
+  // Records that wait for a segment hold up the ones that would release space.
+  const storage::LogStatus log = context_.log.Status();
+  const bool has_room =
+      shared_.space.RoomForEntries() > 0 && !(log.disk_full && log.queued_bytes > 0);
   // Entries of earlier terms can be committed, and so released, only with one of this term.
-  if (shared_.space.RoomForEntries() == 0 && shared_.core.TermAt(last) == message.term)
-    return false;
+  if (!has_room && shared_.core.TermAt(last) == message.term) return false;
   for (const raft::Entry& entry : append->entries) shared_.space.OnAccepted(entry.ByteSize());
   return true;
 }

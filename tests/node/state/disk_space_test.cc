@@ -1,6 +1,7 @@
 #include "node/state/disk_space.h"
 
 #include <chrono>
+#include <list>
 
 #include "gtest/gtest.h"
 
@@ -70,6 +71,19 @@ TEST_F(DiskSpaceTest, DeletesLeaveRoomForTheirFlushAndAStuckReplicaStopsNoOther)
   EXPECT_GT(other_.RoomForEntries(), 0u);
   one_.OnReleased(0, 0);
   EXPECT_GT(one_.RoomForEntries(), 0u);
+}
+
+TEST_F(DiskSpaceTest, ManyReplicasDoNotEachTakeAWholeMessage) {
+  constexpr size_t kReplicas = 64;
+  space_.OnChecked({.free_bytes = limits_.reserve, .reserved_bytes = limits_.reserve},
+                   {.replicas = kReplicas});
+  std::list<ReplicaSpace> replicas;
+  uint64_t taken = 0;
+  for (; replicas.size() < kReplicas && replicas.emplace_back(space_).RoomForEntries() > 0;
+       taken += kMiB) {
+    replicas.back().OnAccepted(kMiB);
+  }
+  EXPECT_LE(taken, (limits_.reserve - limits_.tables) / 2);
 }
 
 TEST_F(DiskSpaceTest, TombstonesUnderAViewStopDeletesUntilItEnds) {
