@@ -41,6 +41,7 @@ flotilla_library(base
     metrics.h
     mutex.h
     random.h
+    recent_maximum.h
     relation.h
     sha256.h
     status_macros.h

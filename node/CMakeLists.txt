@@ -60,6 +60,7 @@ flotilla_library(node
     replica/members/replica_membership.cc
     replica/serving/load_meter.cc
     replica/serving/low_disk_admission.cc
+    replica/serving/proposal_window.cc
     replica/serving/replica_reads.cc
     replica/serving/replica_requests.cc
     replica/serving/replica_writes.cc
@@ -83,6 +84,7 @@ flotilla_library(node
     requests/pending_request.cc
     requests/pending_writes.cc
     requests/retry_queue.cc
+    requests/waiting_writes.cc
     requests/permission_check.cc
     scrub/scrub_pass.cc
     scrub/scrubber.cc
@@ -191,6 +193,7 @@ flotilla_library(node
     replica/members/replica_membership.h
     replica/serving/load_meter.h
     replica/serving/low_disk_admission.h
+    replica/serving/proposal_window.h
     replica/serving/replica_reads.h
     replica/serving/replica_requests.h
     replica/serving/replica_writes.h
@@ -220,6 +223,7 @@ flotilla_library(node
     requests/recent_writes.h
     requests/request_budget.h
     requests/retry_queue.h
+    requests/waiting_writes.h
     requests/permission_check.h
     requests/request_rate.h
     scrub/scrub_pass.h

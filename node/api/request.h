@@ -4,6 +4,7 @@
 #define FLOTILLA_NODE_API_REQUEST_H_
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -29,6 +30,8 @@ struct RequestContext {
   MonoTime deadline;        // of this node's clock
   // The StageObserver and the RequestTracer, if the node has them, follow this request.
   bool sampled = false;
+  // Becomes true when nobody can receive the reply any more. Null if the port cannot tell.
+  std::shared_ptr<const bool> is_abandoned{};
 };
 
 // The context of a request that the node makes in its own name (kNodePrincipal).

@@ -1,5 +1,6 @@
 #include "node/peer/peer_clocks.h"
 
+#include <algorithm>
 #include <chrono>
 
 #include "base/limit.h"
@@ -45,10 +46,23 @@ void PeerClocks::OnAnswer(NodeId peer, const ClockAnswer& answer, MonoTime now) 
   if (answer.question.process != process_ || asked > now) return;
   const Reading* const last = Find(peer, now);
   if (last != nullptr && asked <= last->asked) return;
+  // A slow answer may have waited somewhere, so it takes many to prove a longer distance.
+  Duration& round_trip = peers_[peer].round_trip;
+  round_trip =
+      peers_[peer].reading.has_value() ? std::min(now - asked, round_trip + 5ms) : now - asked;
   peers_[peer].reading = Reading{.unix_ms = answer.unix_ms,
                                  .asked = asked,
                                  .answered = now,
                                  .heard_since = last == nullptr ? now : last->heard_since};
+}
+
+Duration PeerClocks::LongestRoundTrip(const raft::Configuration& configuration) const {
+  Duration longest{0};
+  for (const raft::Member& voter : configuration.voters) {
+    if (const auto peer = peers_.find(voter.node); peer != peers_.end())
+      longest = std::max(longest, peer->second.round_trip);
+  }
+  return longest;
 }
 
 const PeerClocks::Reading* PeerClocks::Find(NodeId peer, MonoTime now) const {

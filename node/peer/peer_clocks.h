@@ -59,6 +59,9 @@ class PeerClocks {
   // Precondition: the configuration has voters.
   Verdict Consult(const raft::Configuration& configuration, MonoTime now, WallTime own) const;
 
+  // The time that a message to the most distant voter and its answer take without any queue.
+  Duration LongestRoundTrip(const raft::Configuration& configuration) const;
+
  private:
   struct Reading {
     uint64_t unix_ms = 0;
@@ -69,6 +72,7 @@ class PeerClocks {
   struct Peer {
     MonoTime ask_at = MonoTime::min();
     std::optional<Reading> reading;
+    Duration round_trip{0};
   };
 
   // Returns null unless the peer has a reading that is still valid.

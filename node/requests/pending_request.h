@@ -26,6 +26,13 @@ struct RetryState {
   bool misplaced = false;
 };
 
+// Decides which writes go first while a leader has more than it can propose.
+enum class WritePriority : uint8_t {
+  kLease,    // renews or ends a lease
+  kOrdered,  // keeps its place among the others of this priority
+  kPlain,    // a client's write, which later ones may overtake
+};
+
 struct PendingWrite {
   WriteRequest request;
   WriteDone done;
@@ -37,9 +44,13 @@ struct PendingWrite {
   // Its callback takes kv::ResultCode::kLocked. Any other write then waits for the lock.
   bool handles_locks = false;
   uint8_t locks_met = 0;
+  WritePriority priority = WritePriority::kOrdered;
   ShardId shard = {};  // for the reply's milestones; the router sets it
 
   bool answered() const { return done == nullptr; }
+  bool is_abandoned() const {
+    return request.context.is_abandoned != nullptr && *request.context.is_abandoned;
+  }
   // Call once. Frees the permit before the callback, which may send another request.
   void Answer(WriteReply reply);
 };

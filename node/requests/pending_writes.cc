@@ -1,7 +1,6 @@
 #include "node/requests/pending_writes.h"
 
 #include <algorithm>
-#include <iterator>
 #include <utility>
 
 #include "base/check.h"
@@ -16,57 +15,21 @@ void Fail(PendingWrite& write, const Error& error) {
   if (!write.answered()) write.Answer({.error = error, .result = {}});
 }
 
+bool IsAbandoned(const PendingWrite& write) {
+  return write.priority == WritePriority::kPlain && write.is_abandoned();
+}
+
 }  // namespace
 
 void PendingWrites::Add(PendingWrite write) {
   const MonoTime deadline = write.request.context.deadline;
   earliest_deadline_ = std::min(earliest_deadline_.value_or(deadline), deadline);
-  waiting_bytes_ += View(write.request.command).size();
-  waiting_.push_back(std::move(write));
-}
-
-std::vector<PendingWrite> PendingWrites::TakeBatch(size_t max_bytes) {
-  std::vector<PendingWrite> batch;
-  batch.reserve(waiting_.size() / (1 + waiting_bytes_ / max_bytes));
-  size_t bytes = 0;
-  while (!waiting_.empty()) {
-    const size_t size = View(waiting_.front().request.command).size();
-    if (!batch.empty() && bytes + size > max_bytes) break;
-    bytes += size;
-    batch.push_back(std::move(waiting_.front()));
-    waiting_.pop_front();
-    if (batch.back().ends_entry) break;
-  }
-  FLOTILLA_CHECK_LE(bytes, waiting_bytes_);
-  waiting_bytes_ -= bytes;
-  if (waiting_.empty()) FLOTILLA_CHECK_EQ(waiting_bytes_, size_t{0});
-  return batch;
-}
-
-std::vector<PendingWrite> PendingWrites::TakeWaiting() {
-  std::vector<PendingWrite> all(std::make_move_iterator(waiting_.begin()),
-                                std::make_move_iterator(waiting_.end()));
-  waiting_.clear();
-  waiting_bytes_ = 0;
-  return all;
+  waiting_.Add(std::move(write));
 }
 
 std::vector<PendingWrite> PendingWrites::TakeRetriedByForwarder() {
-  const auto retried = std::stable_partition(
-      waiting_.begin(), waiting_.end(),
-      [](const PendingWrite& write) { return !write.request.target.IsRetriedByForwarder(); });
-  std::vector<PendingWrite> taken(std::make_move_iterator(retried),
-                                  std::make_move_iterator(waiting_.end()));
-  waiting_.erase(retried, waiting_.end());
-  for (const PendingWrite& write : taken) waiting_bytes_ -= View(write.request.command).size();
-  return taken;
-}
-
-void PendingWrites::ReturnBatch(std::vector<PendingWrite> batch) {
-  for (auto write = batch.rbegin(); write != batch.rend(); ++write) {
-    waiting_bytes_ += View(write->request.command).size();
-    waiting_.push_front(std::move(*write));
-  }
+  return waiting_.TakeIf(
+      [](const PendingWrite& write) { return write.request.target.IsRetriedByForwarder(); });
 }
 
 void PendingWrites::Proposed(raft::Position position, std::vector<PendingWrite> batch) {
@@ -148,7 +111,13 @@ void PendingWrites::FailWaiting(const Error& error) {
   for (PendingWrite& write : all) Fail(write, error);
 }
 
-void PendingWrites::Expire(MonoTime now, std::string_view why) {
+void PendingWrites::DropAbandoned() {
+  for (PendingWrite& write : waiting_.TakeIf(IsAbandoned)) {
+    Fail(write, DeadlineExceeded(Outcome::kNotApplied, "the caller has gone"));
+  }
+}
+
+void PendingWrites::Expire(MonoTime now, const Error& unproposed) {
   if (!earliest_deadline_.has_value() || *earliest_deadline_ > now) return;
   earliest_deadline_.reset();
   const auto note = [&](const PendingWrite& write) {
@@ -156,18 +125,11 @@ void PendingWrites::Expire(MonoTime now, std::string_view why) {
     earliest_deadline_ = std::min(earliest_deadline_.value_or(deadline), deadline);
   };
   // Answered in a second step: an answer may bring the next request, which is added here.
-  std::vector<PendingWrite> expired;
-  std::deque<PendingWrite> kept;
-  for (PendingWrite& write : waiting_) {
-    if (write.request.context.deadline <= now) {
-      waiting_bytes_ -= View(write.request.command).size();
-      expired.push_back(std::move(write));
-    } else {
-      note(write);
-      kept.push_back(std::move(write));
-    }
-  }
-  waiting_ = std::move(kept);
+  std::vector<PendingWrite> expired = waiting_.TakeIf([&](const PendingWrite& write) {
+    if (write.request.context.deadline <= now) return true;
+    note(write);
+    return false;
+  });
   std::vector<PendingWrite> unknown;
   for (Batch& batch : proposed_) {
     for (PendingWrite& write : batch.writes) {
@@ -181,7 +143,7 @@ void PendingWrites::Expire(MonoTime now, std::string_view why) {
       }
     }
   }
-  for (PendingWrite& write : expired) Fail(write, DeadlineExceeded(Outcome::kNotApplied, why));
+  for (PendingWrite& write : expired) Fail(write, unproposed);
   for (PendingWrite& write : unknown) Fail(write, DeadlineExceeded(Outcome::kUnknown));
 }
 

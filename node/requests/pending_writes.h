@@ -7,7 +7,6 @@
 #include <deque>
 #include <functional>
 #include <optional>
-#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -16,6 +15,7 @@
 #include "node/api/request.h"
 #include "node/api/stage_observer.h"
 #include "node/requests/pending_request.h"
+#include "node/requests/waiting_writes.h"
 #include "raft/raft_core.h"
 
 namespace flotilla::node {
@@ -25,19 +25,16 @@ class PendingWrites {
   void Add(PendingWrite write);
 
   bool has_waiting() const { return !waiting_.empty(); }
-  size_t waiting() const { return waiting_.size(); }
-  size_t waiting_bytes() const { return waiting_bytes_; }
   size_t in_flight() const { return in_flight_; }
   size_t size() const { return waiting_.size() + in_flight_; }
 
-  // Takes the waiting writes that fit in one entry, oldest first; at least one.
-  std::vector<PendingWrite> TakeBatch(size_t max_bytes);
+  // A batch that is taken from here must go to Proposed, or back.
+  WaitingWrites& waiting() { return waiting_; }
+  const WaitingWrites& waiting() const { return waiting_; }
   // Takes all that wait, to send them elsewhere.
-  std::vector<PendingWrite> TakeWaiting();
+  std::vector<PendingWrite> TakeWaiting() { return waiting_.TakeAll(); }
   // Takes only the waiting writes that a forwarding node will retry.
   std::vector<PendingWrite> TakeRetriedByForwarder();
-  // Gives a batch back, to its old place.
-  void ReturnBatch(std::vector<PendingWrite> batch);
   // The batch became the entry at `position`. Positions never decrease within a leadership.
   void Proposed(raft::Position position, std::vector<PendingWrite> batch);
 
@@ -57,8 +54,10 @@ class PendingWrites {
   void FailProposed(const Error& error);
   void FailWaiting(const Error& error);
   // Fails the writes that are past their deadline. A write that was still waiting is certainly not
-  // applied. `why` gives the cause of the delay, if known.
-  void Expire(MonoTime now, std::string_view why = {});
+  // applied, and gets the error `unproposed`.
+  void Expire(MonoTime now, const Error& unproposed);
+  // Fails the waiting plain writes whose callers have gone.
+  void DropAbandoned();
   // No deadline is before this; nullopt when nothing is pending.
   std::optional<MonoTime> EarliestDeadline() const { return earliest_deadline_; }
 
@@ -71,8 +70,7 @@ class PendingWrites {
   };
   void FailBatch(Batch& batch, const Error& error);
 
-  std::deque<PendingWrite> waiting_;
-  size_t waiting_bytes_ = 0;
+  WaitingWrites waiting_;
   std::deque<Batch> proposed_;
   size_t in_flight_ = 0;
   std::optional<MonoTime> earliest_deadline_;

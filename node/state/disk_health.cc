@@ -36,6 +36,7 @@ Duration MedianTime(std::deque<Duration> times) {
 }  // namespace
 
 void DiskHealth::Tick(MonoTime now, Duration tick, const DiskTiming& timing) {
+  tick_delay_.Add(now - tick - std::exchange(last_tick_, now), now);
   waited_ = std::min(waited_ + tick, timing.waiting);
   stalled_ = waited_ >= kDiskStalledAfter;
   status_.write_error = timing.write_error;
@@ -67,6 +68,9 @@ void DiskHealth::CompareWithPeers() {
   for (const auto& [node, peer] : peers_) {
     if (peer.report.sync_time > Duration::zero()) times.push_back(peer.report.sync_time);
   }
+  const Duration of_peer = times.empty() ? Duration::zero() : std::ranges::min(times);
+  // A busy executor hears late that a sync has ended.
+  sync_time_of_majority_ = std::max(status_.sync_time, of_peer) - 2 * tick_delay_.At(last_tick_);
   status_.peer_sync_time = MedianTime(std::move(times));
   Duration own = status_.sync_time - kSchedulingDelaysPerSync * MedianTime(scheduling_delays_);
   // Leaderships move with the verdict, so a disk near the limit must not change it often.

@@ -12,6 +12,7 @@
 
 #include "base/clock.h"
 #include "base/ids.h"
+#include "base/recent_maximum.h"
 #include "node/api/disk_status.h"
 
 namespace flotilla::node {
@@ -35,6 +36,9 @@ class DiskHealth {
   const DiskStatus& status() const { return status_; }
   bool is_hung() const { return status_.condition == DiskCondition::kHung; }
   bool is_stalled() const { return stalled_; }
+  // The usual sync time of this disk or of the fastest peer's, whichever is longer. It leaves out
+  // the executor's delays, and so may be negative.
+  Duration sync_time_of_majority() const { return sync_time_of_majority_; }
   // False for a peer that has sent no report lately.
   bool IsStalledOn(NodeId peer) const;
   bool LacksSpaceOn(NodeId peer) const;
@@ -62,6 +66,9 @@ class DiskHealth {
   // For how many samples in a row the disk has been much slower than the peers' disks.
   int slow_samples_ = 0;
   std::map<NodeId, Peer> peers_;
+  MonoTime last_tick_;
+  RecentMaximum tick_delay_;
+  Duration sync_time_of_majority_{0};
   bool has_peer_without_space_ = false;
 };
 

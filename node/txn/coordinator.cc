@@ -104,6 +104,7 @@ void Coordinator::Begin(std::unique_ptr<Call> call) {
   // Unless the shard splits first, such a transaction commits at once and takes no locks.
   if (slot_range.Contains(slots.back().last)) {
     FLOTILLA_CHECK_MSG(begun.callers.empty(), "a commit would bypass the sessions of its callers");
+    attempt.priority = WritePriority::kPlain;
     return context_.propose(std::move(attempt));
   }
   waiters_.AddBegin(std::move(attempt), begun.body);

@@ -31,7 +31,8 @@ void Transactions::OpenSnapshot(PendingRead read) {
 }
 
 void Transactions::Turn(bool has_writes) {
-  waiters_.Continue();
+  const MonoTime now = context_.Now();
+  waiters_.Continue(now + finisher_.times().LockLimit(now));
   if (has_writes) finisher_.ForgetFinished();
 }
 

@@ -25,6 +25,7 @@ FLOTILLA_LIMIT(size_t, kMaxProposedInLine, 8, 1);
 // No transaction begins in a shard with so many parts, which leaves room for the prepares of
 // others.
 FLOTILLA_LIMIT(size_t, kMaxPartsToBegin, 256, 2);
+FLOTILLA_LIMIT(size_t, kAdmittedAtOnce, 32, 1);
 
 // Bounds the work of one pass over the queue. The transactions beyond it wait for those before.
 FLOTILLA_LIMIT(size_t, kMaxKeysPerPass, 16'384, 16);
@@ -108,8 +109,12 @@ void TxnLockWaiters::Insert(Waiter waiter, size_t bytes) {
   earliest_ = std::min(earliest_.value_or(waiter.until), waiter.until);
   if (waiter.has_reservation) return Propose(waiters_.insert(waiters_.begin(), std::move(waiter)));
   if (waiter.kind == Kind::kPlain) NoteWaiting(waiter);
-  const auto place = waiter.kind == Kind::kPrepare ? PlaceForPrepare(waiter) : waiters_.end();
-  waiters_.insert(place, std::move(waiter));
+  if (waiter.kind == Kind::kBegin && (has_too_many_parts_ || size() > waiters_.size())) {
+    NoteWaiting(backlog_.emplace_back(std::move(waiter)));
+  } else {
+    const auto place = waiter.kind == Kind::kPrepare ? PlaceForPrepare(waiter) : waiters_.end();
+    waiters_.insert(place, std::move(waiter));
+  }
   is_due_ = true;
   context_.request_turn();
 }
@@ -168,10 +173,29 @@ kv::LockHolder TxnLockWaiters::FindHolder(Waiter& waiter) const {
   return waiter.holder = kv::kNoLockHolder;
 }
 
-void TxnLockWaiters::Continue() {
+void TxnLockWaiters::Continue(MonoTime late_before) {
   if (!std::exchange(is_due_, false)) return;
   ContinuePlain();
   for (auto& [waiter, error] : ContinueTransactions()) Refuse(waiter, error);
+  if (!has_too_many_parts_) AdmitFromBacklog(late_before);
+}
+
+void TxnLockWaiters::AdmitFromBacklog(MonoTime late_before) {
+  for (size_t admitted = 0; admitted < kAdmittedAtOnce && size() > waiters_.size();) {
+    while (!backlog_.empty() && backlog_.front().until < late_before)
+      late_.splice(late_.begin(), backlog_, backlog_.begin());
+    std::list<Waiter>& from = backlog_.empty() ? late_ : backlog_;
+    if (std::get<PendingWrite>(from.front().request).is_abandoned()) {
+      Waiter waiter = std::move(from.front());
+      from.pop_front();
+      Refuse(waiter, DeadlineExceeded(Outcome::kNotApplied, "the caller has gone"));
+      continue;
+    }
+    waiters_.splice(waiters_.end(), from, from.begin());
+    ++admitted;
+    is_due_ = true;
+  }
+  if (is_due_) context_.request_turn();
 }
 
 std::optional<Error> TxnLockWaiters::AuthorizeAgain(const Waiter& waiter) const {
@@ -186,7 +210,7 @@ void TxnLockWaiters::ContinuePlain() {
   const auto is_free = [this](Waiter& waiter) {
     return waiter.kind == Kind::kPlain && FindHolder(waiter) == kv::kNoLockHolder;
   };
-  for (Waiter& waiter : TakeWaiting(is_free)) {
+  for (Waiter& waiter : TakeWaiting(waiters_, is_free)) {
     if (const std::optional<Error> denial = AuthorizeAgain(waiter)) {
       Refuse(waiter, *denial);
     } else if (auto* const write = std::get_if<PendingWrite>(&waiter.request)) {
@@ -212,6 +236,7 @@ std::vector<std::pair<TxnLockWaiters::Waiter, Error>> TxnLockWaiters::ContinueTr
   size_t in_line = 0;
   size_t parts = context_.applied.txns.parts.size();
   size_t work = 0;
+  has_too_many_parts_ = false;
   for (auto next = waiters_.begin(); left > 0 && work < kMaxKeysPerPass;) {
     const auto waiter = next++;
     if (waiter->kind != Kind::kPlain && !waiter->is_proposed) {
@@ -225,9 +250,11 @@ std::vector<std::pair<TxnLockWaiters::Waiter, Error>> TxnLockWaiters::ContinueTr
         refuse(waiter, ages_.IsStuck(waiter->holder) ? LockIsStuck() : TxnConflict());
         continue;
       }
+      const bool has_room = waiter->kind == Kind::kPrepare || parts < kMaxPartsToBegin;
+      has_too_many_parts_ |= !has_room;
       const bool is_next = is_free && !is_shard_blocked && !waiting.Conflicts(waiter->keys) &&
                            (in_line < kMaxProposedInLine || !proposed.Conflicts(waiter->keys)) &&
-                           (waiter->kind == Kind::kPrepare || parts < kMaxPartsToBegin);
+                           has_room;
       if (const std::optional<Error> denial = is_next ? AuthorizeAgain(*waiter) : std::nullopt) {
         refuse(waiter, *denial);
         continue;
@@ -281,13 +308,14 @@ void TxnLockWaiters::OnAnswer(Place waiter, WriteReply reply) {
 }
 
 template <typename Predicate>
-std::list<TxnLockWaiters::Waiter> TxnLockWaiters::TakeWaiting(Predicate matches) {
+std::list<TxnLockWaiters::Waiter> TxnLockWaiters::TakeWaiting(std::list<Waiter>& from,
+                                                              Predicate matches) {
   std::list<Waiter> taken;
-  for (auto next = waiters_.begin(); next != waiters_.end();) {
+  for (auto next = from.begin(); next != from.end();) {
     const auto waiter = next++;
     if (waiter->is_proposed || !matches(*waiter)) continue;
     NoteEndOfWait(*waiter);
-    taken.splice(taken.end(), waiters_, waiter);
+    taken.splice(taken.end(), from, waiter);
   }
   return taken;
 }
@@ -298,12 +326,17 @@ void TxnLockWaiters::Refuse(Waiter& waiter, const Error& error) {
 
 void TxnLockWaiters::Expire(MonoTime now) {
   if (!earliest_.has_value() || now < *earliest_) return;
-  std::list<Waiter> expired = TakeWaiting([now](const Waiter& one) { return one.until <= now; });
   earliest_.reset();
-  for (const Waiter& waiter : waiters_) {
-    if (!waiter.is_proposed) earliest_ = std::min(earliest_.value_or(waiter.until), waiter.until);
-  }
+  const auto has_expired = [&](const Waiter& one) {
+    if (one.until > now) earliest_ = std::min(earliest_.value_or(one.until), one.until);
+    return one.until <= now;
+  };
+  std::list<Waiter> expired = TakeWaiting(waiters_, has_expired);
+  std::list<Waiter> unadmitted = TakeWaiting(backlog_, has_expired);
+  unadmitted.splice(unadmitted.end(), TakeWaiting(late_, has_expired));
   is_due_ = true;
+  for (Waiter& waiter : unadmitted)
+    Refuse(waiter, Overloaded("the shard is behind with other transactions"));
   for (Waiter& waiter : expired) {
     Error error = waiter.kind == Kind::kPrepare ? TxnConflict() : LockedUntilDeadline();
     if (ages_.IsStuck(waiter.holder)) error.message = LockIsStuck().message;
@@ -312,7 +345,10 @@ void TxnLockWaiters::Expire(MonoTime now) {
 }
 
 void TxnLockWaiters::Fail(const Error& error) {
-  for (Waiter& waiter : TakeWaiting([](const Waiter&) { return true; })) Refuse(waiter, error);
+  waiters_.splice(waiters_.end(), backlog_);
+  waiters_.splice(waiters_.end(), late_);
+  for (Waiter& waiter : TakeWaiting(waiters_, [](const Waiter&) { return true; }))
+    Refuse(waiter, error);
 }
 
 }  // namespace flotilla::node

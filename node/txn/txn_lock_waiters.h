@@ -42,9 +42,10 @@ class TxnLockWaiters {
   void AddPrepare(PendingWrite write, const kv::PrepareTxn& prepare);
 
   // Call this when the locks, or their ages, may have changed.
-  void OnLocksChanged() { is_due_ = !waiters_.empty(); }
-  // Tries the requests that may go on. A turn calls it before it proposes.
-  void Continue();
+  void OnLocksChanged() { is_due_ = size() > 0; }
+  // Tries the requests that may go on. A turn calls it before it proposes. A transaction whose
+  // deadline is before `late_before` is unlikely to finish in time.
+  void Continue(MonoTime late_before);
 
   void Expire(MonoTime now);
   // No wait ends before this.
@@ -52,7 +53,7 @@ class TxnLockWaiters {
   // Leaves out the requests that are in the log, whose own answers follow.
   void Fail(const Error& error);
 
-  size_t size() const { return waiters_.size(); }
+  size_t size() const { return waiters_.size() + backlog_.size() + late_.size(); }
 
  private:
   enum class Kind : uint8_t { kPlain, kBegin, kPrepare };
@@ -85,18 +86,24 @@ class TxnLockWaiters {
   void NoteEndOfWait(Waiter& waiter);
   kv::LockHolder FindHolder(Waiter& waiter) const;
   void ContinuePlain();
+  void AdmitFromBacklog(MonoTime late_before);
   // Returns the PrepareTxns that must not wait, and the BeginTxns that are no longer permitted.
   std::vector<std::pair<Waiter, Error>> ContinueTransactions();
   std::optional<Error> AuthorizeAgain(const Waiter& waiter) const;
   void Propose(Place waiter);
   void OnAnswer(Place waiter, WriteReply reply);
   template <typename Predicate>
-  std::list<Waiter> TakeWaiting(Predicate matches);
+  std::list<Waiter> TakeWaiting(std::list<Waiter>& from, Predicate matches);
   static void Refuse(Waiter& waiter, const Error& error);
 
   const TxnContext& context_;
   const LockAges& ages_;
   std::list<Waiter> waiters_;
+  // While the shard has too many parts, further BeginTxns wait here, where no pass has to look at
+  // them. Those that are late go last, and the newest of them first (decision 60).
+  std::list<Waiter> backlog_;
+  std::list<Waiter> late_;
+  bool has_too_many_parts_ = false;  // a BeginTxn has waited for that in the last pass
   bool is_due_ = false;
   std::optional<MonoTime> earliest_;
   Lifetime lifetime_;

@@ -107,7 +107,7 @@ MUTANTS = [
         wrong="A request that cannot be served is not answered at its deadline.",
         changes=(
             Change("node/replica/serving/replica_requests.cc",
-                   "  writes_.pending().Expire(shared_.Now(), WhyWaiting());\n"
+                   "  writes_.pending().Expire(shared_.Now(), unproposed);\n"
                    "  reads_.pending().Expire(shared_.Now(), WhyWaiting());\n",
                    ""),
         ),

@@ -57,6 +57,7 @@ flotilla_test(node
     replica/snapshot_rig.h
     replica/snapshot_test.cc
     replica/split_test.cc
+    replica/proposal_window_test.cc
     replica/write_throttle_test.cc
     requests/any_node_test.cc
     requests/authorization_test.cc
@@ -67,6 +68,7 @@ flotilla_test(node
     requests/node_requests_test.cc
     requests/pending_reads_test.cc
     requests/pending_writes_test.cc
+    requests/waiting_writes_test.cc
     requests/request_budget_test.cc
     requests/request_rate_test.cc
     requests/retry_queue_test.cc

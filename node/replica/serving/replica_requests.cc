@@ -1,6 +1,7 @@
 #include "node/replica/serving/replica_requests.h"
 
 #include <algorithm>
+#include <chrono>
 #include <functional>
 #include <utility>
 #include <variant>
@@ -9,6 +10,18 @@
 #include "node/api/errors.h"
 
 namespace flotilla::node {
+
+namespace {
+
+WritePriority PriorityOf(const RequestContext& context, kv::Handling handling) {
+  if (handling.maintains_lease) return WritePriority::kLease;
+  // Other writes wait for a new session or lease, and those name their user.
+  const bool is_plain = context.principal != kNodePrincipal && !handling.passes_overload &&
+                        !handling.names_user && handling.queue == kv::LeaderQueue::kNone;
+  return is_plain ? WritePriority::kPlain : WritePriority::kOrdered;
+}
+
+}  // namespace
 
 ReplicaRequests::ReplicaRequests(ReplicaShared& shared, uint64_t seed,
                                  std::optional<MonoTime> split_at)
@@ -110,6 +123,7 @@ void ReplicaRequests::RefuseWaitingOnFullDisk() {
 
 void ReplicaRequests::Queue(PendingWrite write, kv::LazyCommand& command) {
   const kv::LeaderQueue queue = command.handling().queue;
+  write.priority = PriorityOf(write.request.context, command.handling());
   // A follower only forwards the write.
   if (shared_.IsLeader()) {
     CountServed([&command] { return command.Slot(); });
@@ -159,9 +173,11 @@ void ReplicaRequests::ProposeOrForwardWrites() {
 
 void ReplicaRequests::OnApplied(std::vector<kv::EntryResult> results) {
   reads_.OnApplied();
-  writes_.MarkStage(Stage::kApplied, shared_.applied.index);
+  writes_.OnApplied();
   for (kv::EntryResult& result : results) {
     for (auto& [write, holder] : writes_.pending().Applied(std::move(result))) {
+      // The waiters for a lock take turns.
+      if (write.priority == WritePriority::kPlain) write.priority = WritePriority::kOrdered;
       txns_.waiters().Park(std::move(write), holder);
     }
   }
@@ -199,6 +215,7 @@ void ReplicaRequests::OnRoleChange() {
 void ReplicaRequests::OnLeadershipLost() {
   locks_.Fail(LeadershipLost(Outcome::kNotApplied));
   txns_.Fail(LeadershipLost(Outcome::kNotApplied));
+  writes_.OnLeadershipLost();
   writes_.pending().FailProposed(LeadershipLost(Outcome::kUnknown));
 }
 
@@ -229,6 +246,7 @@ void ReplicaRequests::ArmDeadlineTimer() {
     if (other.has_value()) earliest = std::min(earliest.value_or(*other), *other);
   }
   if (!earliest.has_value()) return;
+  earliest = std::max(*earliest, next_expiry_at_);
   if (deadline_armed_for_.has_value() && *deadline_armed_for_ <= *earliest) return;
   context_.env.executor.Cancel(deadline_timer_);
   deadline_armed_for_ = earliest;
@@ -238,7 +256,14 @@ void ReplicaRequests::ArmDeadlineTimer() {
 
 void ReplicaRequests::OnDeadline() {
   deadline_armed_for_.reset();
-  writes_.pending().Expire(shared_.Now(), WhyWaiting());
+  // Each pass looks at all writes, and under overload a deadline ends every moment.
+  const size_t waiting = writes_.size() + txns_.waiters().size();
+  next_expiry_at_ = shared_.Now() + std::chrono::microseconds(waiting);
+  // After a timeout a client looks for another leader, which would only add forwarding to the load.
+  const Error unproposed = writes_.IsOverloaded()
+                               ? Overloaded("the shard is behind with other writes")
+                               : DeadlineExceeded(Outcome::kNotApplied, WhyWaiting());
+  writes_.pending().Expire(shared_.Now(), unproposed);
   reads_.pending().Expire(shared_.Now(), WhyWaiting());
   locks_.Expire(shared_.Now());
   txns_.waiters().Expire(shared_.Now());

@@ -55,6 +55,7 @@ void ReplicaWrites::RunCommand(kv::Operation operation, WriteDone done) {
 
 void ReplicaWrites::Tick() {
   FLOTILLA_LIMIT(uint64_t, kTicksBetweenWriteLimits, 5, 1);
+  if (is_window_full_) writes_.DropAbandoned();
   const uint64_t limit = shared_.engine_stats.write_limit;
   throttle_.Tick(limit, shared_.core.configuration().voters.size());
   const HostState& node = context_.node;
@@ -69,7 +70,11 @@ void ReplicaWrites::Tick() {
 
 bool ReplicaWrites::IsBackedUp() const {
   if (shared_.engine_stats.stalled) return writes_.has_waiting();
-  return writes_.waiting_bytes() > throttle_.BytesPerSecond(context_.options.max_entry_bytes);
+  return writes_.waiting().bytes() > throttle_.BytesPerSecond(context_.options.max_entry_bytes);
+}
+
+bool ReplicaWrites::IsOverloaded() const {
+  return is_window_full_ && shared_.IsLeader() && window_.IsMoving(shared_.Now());
 }
 
 void ReplicaWrites::OnWriteLimit(const WriteLimit& limit) {
@@ -95,7 +100,7 @@ void ReplicaWrites::CountProposed() {
 void ReplicaWrites::ProposeInRound() {
   if (!throttle_.MayPropose()) return;
   const bool joins = context_.pacing.write_rounds.MayJoin(shared_.shard);
-  const bool full = writes_.waiting_bytes() >= context_.options.max_entry_bytes;
+  const bool full = writes_.waiting().bytes() >= context_.options.max_entry_bytes;
   if (!joins && !full) return;
   ProposeWaiting();
   if (joins && writes_.in_flight() > 0) context_.pacing.write_rounds.Await(shared_.shard);
@@ -109,12 +114,19 @@ void ReplicaWrites::ProposeWaiting() {
   while (writes_.has_waiting() && throttle_.MayPropose()) {
     const uint64_t room = shared_.space.RoomForProposals();
     if (room == 0) return;
-    const size_t waiting_bytes = writes_.waiting_bytes();
+    const size_t waiting_bytes = writes_.waiting().bytes();
     const std::optional<kv::Elapsed> logged = ElapsedToLog(now, log_time);
     // Each tick of the node brings another try.
     if (!logged.has_value()) return;
+    const ProposalWindow::Conditions conditions{
+        .now = now,
+        .deadline = writes_.waiting().NewestDeadline(),
+        .log = context_.log.Status(),
+        .sync_time = context_.node.disk_health.sync_time_of_majority(),
+        .round_trip = context_.node.peer_clocks.LongestRoundTrip(shared_.core.configuration())};
     std::vector<PendingWrite> batch =
-        writes_.TakeBatch(std::min<uint64_t>(context_.options.max_entry_bytes, room));
+        TakeBatch(std::min<uint64_t>(context_.options.max_entry_bytes, room), conditions);
+    if (batch.empty()) return;
     std::vector<std::string_view> commands;
     commands.reserve(batch.size());
     for (const PendingWrite& write : batch) commands.push_back(View(write.request.command));
@@ -122,11 +134,13 @@ void ReplicaWrites::ProposeWaiting() {
         shared_.core.Propose(MakeBytes(kv::EncodeEntryPayload(log_time, commands, *logged)));
     if (!position.ok()) {
       // Too much is uncommitted, or leadership is on its way elsewhere: both pass.
-      writes_.ReturnBatch(std::move(batch));
+      writes_.waiting().Return(std::move(batch));
       return;
     }
-    throttle_.OnProposed(waiting_bytes - writes_.waiting_bytes());
-    shared_.space.OnAccepted(waiting_bytes - writes_.waiting_bytes());
+    const size_t bytes = waiting_bytes - writes_.waiting().bytes();
+    throttle_.OnProposed(bytes);
+    window_.OnProposed(position->index, bytes, conditions);
+    shared_.space.OnAccepted(bytes);
     CountProposed();
     clock_.OnProposed(clock_.ElapsedAt(now));
     context_.metrics.entries_proposed.Add();
@@ -137,6 +151,19 @@ void ReplicaWrites::ProposeWaiting() {
       writes_.Mark(*context_.env.stages, Stage::kProposed, position->index, now);
     }
   }
+}
+
+std::vector<PendingWrite> ReplicaWrites::TakeBatch(size_t max_bytes,
+                                                   const ProposalWindow::Conditions& conditions) {
+  WaitingWrites& waiting = writes_.waiting();
+  const uint64_t room = window_.Room(conditions);
+  is_window_full_ = waiting.bytes() > room;
+  if (!is_window_full_) return waiting.TakeOldest(max_bytes);
+  // Renewals are small, and one that waits may cost a lock.
+  std::vector<PendingWrite> batch = waiting.TakeForLeases(max_bytes);
+  if (!batch.empty() || room == 0) return batch;
+  return waiting.TakeMostUrgent(std::min<uint64_t>(max_bytes, room),
+                                window_.LateBefore(conditions.now));
 }
 
 std::optional<kv::Elapsed> ReplicaWrites::ElapsedToLog(MonoTime now, WallTime stamp) const {
@@ -187,6 +214,12 @@ void ReplicaWrites::OnAppended(const std::vector<raft::Entry>& entries) {
   };
   if (std::ranges::any_of(entries, is_received)) clock_.OnReceived(shared_.Now());
   outage_.OnAppended(entries, shared_.core.term());
+}
+
+void ReplicaWrites::OnApplied() {
+  MarkStage(Stage::kApplied, shared_.applied.index);
+  if (shared_.IsLeader()) window_.OnApplied(shared_.applied.index, shared_.Now());
+  if (is_window_full_ && writes_.has_waiting()) shared_.RequestTurn();
 }
 
 void ReplicaWrites::OnSnapshotInstalled(LogIndex index) {

@@ -9,6 +9,7 @@
 #include <optional>
 #include <vector>
 
+#include "node/replica/serving/proposal_window.h"
 #include "node/replica/serving/write_throttle.h"
 #include "node/replica/shared/replica_shared.h"
 #include "node/requests/pending_writes.h"
@@ -32,6 +33,10 @@ class ReplicaWrites {
   bool IsBackedUp() const;
   void OnWriteLimit(const WriteLimit& limit);
   void OnAppended(const std::vector<raft::Entry>& entries);
+  void OnApplied();
+  void OnLeadershipLost() { window_.Clear(); }
+  // Whether writes wait because this leader is busy with others.
+  bool IsOverloaded() const;
   void OnSnapshotInstalled(LogIndex index);
   // Records that the writes up to this entry have reached a stage, and tells the stage observer.
   void MarkStage(Stage stage, LogIndex upto);
@@ -47,12 +52,17 @@ class ReplicaWrites {
   void CountProposed();
   void ProposeInRound();
   void ProposeWaiting();
+  // Returns no writes if the window is full.
+  std::vector<PendingWrite> TakeBatch(size_t max_bytes,
+                                      const ProposalWindow::Conditions& conditions);
   void ForwardWaiting();
 
   ReplicaShared& shared_;
   ReplicaContext& context_ = shared_.context;
   PendingWrites writes_;
   WriteThrottle throttle_;
+  ProposalWindow window_{context_.options.tick * context_.options.raft.election_timeout_ticks};
+  bool is_window_full_ = false;  // at the last proposal
   ShardClock clock_;
   OutageWatch outage_;
 };

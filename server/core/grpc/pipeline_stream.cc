@@ -56,7 +56,7 @@ void PipelineStream::Advance() {
   const size_t counted = pending_ - locks_in_flight_;
   rpc_->Hold(std::min(rpc_->held(),
                       (accepted_.empty() ? 0 : accepted_bytes_) + counted * kOperationBytes));
-  if (aborted_ || (half_closed_ && pending_ == 0)) {
+  if (*aborted_ || (half_closed_ && pending_ == 0)) {
     if (!reading_ && !writing_) std::exchange(rpc_, nullptr)->End(final_status_);
     return;
   }
@@ -76,7 +76,7 @@ void PipelineStream::ReadNext() {
 
 void PipelineStream::OnRead(bool ok) {
   reading_ = false;
-  if (ok && !aborted_) final_status_ = Accept();
+  if (ok && !*aborted_) final_status_ = Accept();
   // After a refused message, the operations before it still get their answers.
   if (!ok || !final_status_.ok()) half_closed_ = true;
   Advance();
@@ -176,7 +176,9 @@ void PipelineStream::Submit(size_t count) {
 }
 
 void PipelineStream::HandOver(std::vector<ClientOperation> operations) {
-  for (const ClientOperation& operation : operations) {
+  for (ClientOperation& operation : operations) {
+    if (auto* const write = std::get_if<node::WriteRequest>(&operation.request))
+      write->context.is_abandoned = aborted_;
     if (IsRead(operation.answer.kind)) ++reads_in_flight_;
     if (operation.answer.kind == kKindOf<kv::Lock>) ++locks_in_flight_;
   }
@@ -184,7 +186,7 @@ void PipelineStream::HandOver(std::vector<ClientOperation> operations) {
 }
 
 void PipelineStream::OnAnswer(ClientAnswer answer) {
-  if (aborted_) return account().Release(answer.bytes);
+  if (*aborted_) return account().Release(answer.bytes);
   TrackReadSize(answer);
   if (answer.context.kind == kKindOf<kv::Lock>) --locks_in_flight_;
   unsent_.push_back(std::move(answer));
@@ -206,7 +208,7 @@ void PipelineStream::TrackReadSize(const ClientAnswer& answer) {
 }
 
 void PipelineStream::Abort() {
-  aborted_ = true;
+  *aborted_ = true;
   accepted_.clear();
   submitted_ = 0;
   for (const ClientAnswer& answer : unsent_) account().Release(answer.bytes);

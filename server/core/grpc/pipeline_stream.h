@@ -88,7 +88,8 @@ class PipelineStream : public AnswerSink, public std::enable_shared_from_this<Pi
   bool flushing_ = false;  // an Advance is posted for new answers
   bool writing_ = false;
   bool half_closed_ = false;  // the client sends no more
-  bool aborted_ = false;      // nobody will read answers
+  // Nobody will read answers. The writes that wait in the node share it.
+  const std::shared_ptr<bool> aborted_ = std::make_shared<bool>(false);
 };
 
 }  // namespace flotilla::server

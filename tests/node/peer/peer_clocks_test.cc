@@ -40,6 +40,19 @@ class PeerClocksTest : public testing::Test {
   MonoTime now_{std::chrono::hours(1)};
 };
 
+TEST_F(PeerClocksTest, OnlyManySlowAnswersProveALongerDistance) {
+  const auto answer_after = [this](Duration time) {
+    const ClockQuestion question = Ask(2);
+    clocks_.OnAnswer(NodeId(2), {question, kTrueMs}, now_ += time);
+    return clocks_.LongestRoundTrip(configuration_);
+  };
+  EXPECT_EQ(answer_after(30ms), 30ms);
+  EXPECT_LT(answer_after(4s), 40ms);
+  for (int answers = 0; answers < 30; ++answers) answer_after(140ms);
+  EXPECT_EQ(answer_after(140ms), 140ms);
+  EXPECT_EQ(answer_after(1ms), 1ms);
+}
+
 TEST_F(PeerClocksTest, OneWrongClockMovesNeitherBound) {
   Hear(2, kTrueMs);
   Hear(3, kTrueMs);

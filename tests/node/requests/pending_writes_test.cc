@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include "node/api/errors.h"
 #include "tests/node/shorthand.h"
 #include <gtest/gtest.h>
 
@@ -23,7 +24,7 @@ class PendingWritesTest : public testing::Test {
   }
 
   void ProposeAll(uint64_t index, uint64_t term) {
-    writes_.Proposed({LogIndex(index), Term(term)}, writes_.TakeBatch(1 << 20));
+    writes_.Proposed({LogIndex(index), Term(term)}, writes_.waiting().TakeOldest(1 << 20));
   }
 
   static kv::EntryResult ResultOf(uint64_t index, uint64_t term, size_t commands) {
@@ -42,10 +43,10 @@ TEST_F(PendingWritesTest, ABatchHoldsWhatFitsAndAtLeastOne) {
   Add('a', 10);
   Add('b', 10);
   Add('c', 10);
-  EXPECT_EQ(writes_.TakeBatch(25).size(), 2u);
-  EXPECT_EQ(writes_.waiting_bytes(), 10u);
-  EXPECT_EQ(writes_.TakeBatch(1).size(), 1u);
-  EXPECT_EQ(writes_.waiting_bytes(), 0u);
+  EXPECT_EQ(writes_.waiting().TakeOldest(25).size(), 2u);
+  EXPECT_EQ(writes_.waiting().bytes(), 10u);
+  EXPECT_EQ(writes_.waiting().TakeOldest(1).size(), 1u);
+  EXPECT_EQ(writes_.waiting().bytes(), 0u);
 }
 
 TEST_F(PendingWritesTest, NothingFollowsAWriteThatEndsItsEntry) {
@@ -54,16 +55,16 @@ TEST_F(PendingWritesTest, NothingFollowsAWriteThatEndsItsEntry) {
                .done = [](const WriteReply&) {},
                .ends_entry = true});
   Add('b');
-  EXPECT_EQ(writes_.TakeBatch(1 << 20).size(), 2u);
-  EXPECT_EQ(writes_.TakeBatch(1 << 20).size(), 1u);
+  EXPECT_EQ(writes_.waiting().TakeOldest(1 << 20).size(), 2u);
+  EXPECT_EQ(writes_.waiting().TakeOldest(1 << 20).size(), 1u);
 }
 
 TEST_F(PendingWritesTest, AReturnedBatchKeepsItsPlace) {
   Add('a');
   Add('b');
-  std::vector<PendingWrite> batch = writes_.TakeBatch(2);
+  std::vector<PendingWrite> batch = writes_.waiting().TakeOldest(2);
   Add('c');
-  writes_.ReturnBatch(std::move(batch));
+  writes_.waiting().Return(std::move(batch));
   const std::vector<PendingWrite> all = writes_.TakeWaiting();
   ASSERT_EQ(all.size(), 3u);
   EXPECT_EQ(View(all[0].request.command), "a");
@@ -109,20 +110,20 @@ TEST_F(PendingWritesTest, WhatASnapshotCoversIsUnknown) {
 
 TEST_F(PendingWritesTest, AWaitingWriteThatExpiresDidNotHappen) {
   Add('a', 1, 50);
-  writes_.Expire(At(49));
+  writes_.Expire(At(49), DeadlineExceeded(Outcome::kNotApplied));
   EXPECT_TRUE(answers_.empty());
-  writes_.Expire(At(50));
+  writes_.Expire(At(50), DeadlineExceeded(Outcome::kNotApplied));
   ASSERT_EQ(answers_.size(), 1u);
   EXPECT_EQ(answers_[0].second.error.reason, Reason::kDeadlineExceeded);
   EXPECT_EQ(answers_[0].second.error.outcome, Outcome::kNotApplied);
-  EXPECT_EQ(writes_.waiting_bytes(), 0u);
+  EXPECT_EQ(writes_.waiting().bytes(), 0u);
 }
 
 TEST_F(PendingWritesTest, AProposedWriteThatExpiresIsUnknownAndAnsweredOnce) {
   Add('a', 1, 50);
   Add('b', 1, 5000);
   ProposeAll(7, 3);
-  writes_.Expire(At(60));
+  writes_.Expire(At(60), DeadlineExceeded(Outcome::kNotApplied));
   ASSERT_EQ(answers_.size(), 1u);
   EXPECT_EQ(answers_[0].second.error.outcome, Outcome::kUnknown);
   writes_.Applied(ResultOf(7, 3, 2));
@@ -136,7 +137,7 @@ TEST_F(PendingWritesTest, TheEarliestDeadlineIsNeverLate) {
   Add('b', 1, 100);
   Add('c', 1, 300);
   EXPECT_EQ(writes_.EarliestDeadline(), At(100));
-  writes_.Expire(At(100));
+  writes_.Expire(At(100), DeadlineExceeded(Outcome::kNotApplied));
   EXPECT_EQ(writes_.EarliestDeadline(), At(200));
 }
 

@@ -460,6 +460,27 @@ TEST_F(NodeTransactions, UnderOverloadSnapshotsGoToReadersThatHaveTimeLeft) {
   Stop();
 }
 
+TEST_F(NodeTransactions, UnderOverloadTransactionsGoOnCommitting) {
+  constexpr Duration kTimeout = std::chrono::seconds(2);
+  ApplySlowly(rig_.LeaderOf(ShardId(1)), std::chrono::milliseconds(100));
+  const std::string home = "{" + KeyIn(0) + "}";
+  const std::string other = "{" + KeyIn(1) + "}";
+  const MonoTime overloaded = Now() + 2 * kTimeout;
+  int commits = 0;
+  // The shard can take about 800 a second.
+  for (int sent = 0; Now() < overloaded + kTimeout; ++sent) {
+    const auto count = [&](const WriteReply& reply) {
+      if (reply.error.ok() && Now() > overloaded && !is_stopping_) ++commits;
+    };
+    const std::string number = std::to_string(sent);
+    Send(IncrementAll({home + number, other + number}), count, kTimeout);
+    if (sent % 20 == 0) Pass(std::chrono::milliseconds(10));
+  }
+  Stop();
+  Pass(kTimeout);
+  EXPECT_GT(commits, 1000);
+}
+
 TEST_F(NodeTransactions, TransactionsLearnToWaitForASlowShard) {
   ApplySlowly(rig_.LeaderOf(ShardId(2)), std::chrono::milliseconds(1200));
   StartCaller(kv::Increment{KeyIn(1, 1)});
