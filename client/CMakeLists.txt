@@ -82,6 +82,7 @@ flotilla_library(client_core
     admin/admin_channel.h
     admin/cluster_admin.h
     admin/node_address.h
+    calls/call_backlog.h
     calls/call_status.h
     calls/call_timers.h
     calls/deadline_wheel.h

@@ -33,11 +33,12 @@ void CallDispatcher::Start(Call call) {
 void CallDispatcher::Enqueue(PendingCall& call) {
   FLOTILLA_CHECK(call.link == nullptr && !call.parked_until.has_value());
   const MonoTime now = state_.Now();
+  state_.timers.Schedule(call, call.call.deadline);
   if (now >= call.call.deadline) {
-    FinishTimedOut(call);
+    call.stage = PendingCall::Stage::kWaiting;
+    if (!HasEndedMany()) FinishTimedOut(call);
     return;
   }
-  state_.timers.Schedule(call, call.call.deadline);
   const ShardRoute* route = RouteOf(call);
   if (route == nullptr) {
     AwaitMap(call);
@@ -110,7 +111,9 @@ void CallDispatcher::OnSessionOpening(ShardId shard, MonoTime deadline,
   // After a timeout, the writes that still wait trigger a new attempt. A failure before the
   // deadline is a permanent refusal, and retrying it would be a busy loop.
   if (state_.Now() >= deadline) return;
-  while (PendingCall* call = state_.sessions.NextWaiting(shard)) Finish(*call, result.status());
+  CallQueue writes;
+  state_.sessions.TakeWaiting(shard, writes);
+  while (PendingCall* call = writes.PopFront()) Finish(*call, result.status());
 }
 
 void CallDispatcher::AwaitNode(PendingCall& call) {
@@ -227,7 +230,9 @@ void CallDispatcher::RunCallbacks() {
     finished.swap(finished_);
     if (release_cost_ != nullptr) release_cost_(std::exchange(ended_cost_, 0));
     for (auto& [done, result] : finished) done(std::move(result));
-    while (PendingCall* call = state_.sessions.NextReady()) Enqueue(*call);
+    if (!state_.sessions.any_waits()) continue;
+    const MonoTime late_before = state_.nodes.LateBefore(state_.Now());
+    while (PendingCall* call = state_.sessions.NextReady(late_before)) Enqueue(*call);
   } while (!finished_.empty());
 }
 

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "absl/functional/any_invocable.h"
+#include "base/limit.h"
 #include "client/calls/operation.h"
 #include "client/calls/pending_call.h"
 #include "client/core_state.h"
@@ -25,7 +26,7 @@ class CallDispatcher final : private FanOutRunner::Host {
   // Routes the call into a link's outbox. NodeLink::Flush sends it later: the core flushes all
   // links after each batch of events, and a link sends once it is connected and its previous
   // message has left. A call that lacks a route, session or usable node waits and is enqueued
-  // again. A call past its deadline fails.
+  // again. A call past its deadline fails, at once or when its timer comes up.
   void Enqueue(PendingCall& call);
   const ShardRoute* RouteOf(const PendingCall& call) const;
   void ReleaseAwaitingLeader();
@@ -42,6 +43,10 @@ class CallDispatcher final : private FanOutRunner::Host {
   // Also enqueues the writes for which their sessions now have room.
   void RunCallbacks();
 
+  // Whether further timeouts should wait for a later batch of events. A program may repeat each
+  // call that times out, and the core must still get round to sending calls and reading replies.
+  bool HasEndedMany() const { return finished_.size() >= kTimeoutsAtOnce; }
+
   const std::list<PendingCall>& calls() const { return calls_; }
   bool any_awaits_map() const { return !await_map_.empty(); }
   bool is_closed() const { return closed_; }
@@ -50,6 +55,8 @@ class CallDispatcher final : private FanOutRunner::Host {
   }
 
  private:
+  FLOTILLA_LIMIT(size_t, kTimeoutsAtOnce, 512, 16);
+
   // Returns false if the write must wait for a session, or for room in the session's window.
   bool AssignSession(PendingCall& call, const ShardRoute& route);
   void OpenSessionOf(ShardId shard);

@@ -75,6 +75,13 @@ void ClientCore::OnTimer() {
     } else {
       retrier_.OnDue(static_cast<PendingCall&>(*due), now);
     }
+    if (!dispatcher_.HasEndedMany()) continue;
+    // The new calls may need the map.
+    if (state_.timers.PopIfDue(state_.map, now)) OnMapDue();
+    dispatcher_.RunCallbacks();
+    // The connections get as much time as these timeouts have taken. One look at them in between
+    // would move only a few bytes.
+    return state_.timers.PauseUntil(state_.Now() + (state_.Now() - now));
   }
 }
 

@@ -68,7 +68,11 @@ Status TimeoutStatus(const PendingCall& call, std::string_view endpoints) {
   fields.outcome = OutcomeOf(call);
   const Status& last = call.last_error;
   const bool reached_none = call.tries == 0 && last.ok();
-  if (reached_none) {
+  if (reached_none && call.was_overtaken) {
+    fields.code = StatusCode::kDeadlineExceeded;
+    fields.reason = "DEADLINE_EXCEEDED";
+    fields.message = "the call was never sent, because the cluster is behind with earlier calls";
+  } else if (reached_none) {
     fields.code = StatusCode::kUnavailable;
     fields.reason = reason::kUnreachable;
     fields.message = "no node answered in time";

@@ -2,6 +2,7 @@
 #ifndef FLOTILLA_CLIENT_CALLS_CALL_TIMERS_H_
 #define FLOTILLA_CLIENT_CALLS_CALL_TIMERS_H_
 
+#include <algorithm>
 #include <chrono>
 #include <utility>
 
@@ -25,13 +26,16 @@ class CallTimers {
     if (due < timer_at_) timer_moved_ = true;
   }
   TimerEntry* PopDue(MonoTime now) { return wheel_.PopDue(now); }
+  bool PopIfDue(TimerEntry& entry, MonoTime now) { return wheel_.PopIfDue(entry, now); }
+  // Keeps the timer from firing before `time`, even if entries are due.
+  void PauseUntil(MonoTime time) { not_before_ = time; }
 
   void Arm() {
     if (!std::exchange(timer_moved_, false)) return;
     executor_.Cancel(std::exchange(timer_, 0));
     timer_at_ = wheel_.NextCheckTime().value_or(MonoTime::max());
     if (timer_at_ == MonoTime::max()) return;
-    timer_ = executor_.PostAt(timer_at_, [this] {
+    timer_ = executor_.PostAt(std::max(timer_at_, not_before_), [this] {
       timer_ = 0;
       timer_moved_ = true;
       on_due_();
@@ -45,6 +49,7 @@ class CallTimers {
   Task on_due_;
   DeadlineWheel wheel_;
   TimerId timer_ = 0;
+  MonoTime not_before_ = MonoTime::min();
   MonoTime timer_at_ = MonoTime::max();  // max: no timer is set
   bool timer_moved_ = false;             // something may be due before timer_at_
 };

@@ -1,6 +1,7 @@
 #include "client/calls/deadline_wheel.h"
 
 #include <algorithm>
+#include <utility>
 
 namespace flotilla::client {
 
@@ -25,7 +26,8 @@ TimerEntry* DeadlineWheel::FindDue(Bucket& bucket, int64_t tick) const {
 TimerEntry* DeadlineWheel::PopDue(MonoTime now) {
   const int64_t current = now.time_since_epoch() / granularity_;
   // After a long pause one turn of the wheel meets every entry.
-  cursor_ = std::max(cursor_, current - static_cast<int64_t>(kBuckets));
+  if (!std::exchange(may_have_due_, true))
+    cursor_ = std::max(cursor_, current - static_cast<int64_t>(kBuckets));
   while (cursor_ < current) {
     if (TimerEntry* due = FindDue(buckets_[BucketOf(cursor_ + 1)], current)) {
       due->Unlink();
@@ -33,10 +35,18 @@ TimerEntry* DeadlineWheel::PopDue(MonoTime now) {
     }
     ++cursor_;
   }
+  may_have_due_ = false;
   return nullptr;
 }
 
+bool DeadlineWheel::PopIfDue(TimerEntry& entry, MonoTime now) {
+  if (!entry.linked() || entry.tick_ > now.time_since_epoch() / granularity_) return false;
+  entry.Unlink();
+  return true;
+}
+
 std::optional<MonoTime> DeadlineWheel::NextCheckTime() const {
+  if (may_have_due_) return MonoTime((cursor_ + 1) * granularity_);
   bool any = false;
   for (int64_t tick = cursor_ + 1; tick <= cursor_ + static_cast<int64_t>(kBuckets); ++tick) {
     const Bucket& bucket = buckets_[BucketOf(tick)];

@@ -32,6 +32,9 @@ class DeadlineWheel {
   // Takes out one entry that is due; null when there is none (left). `now` must not go back.
   TimerEntry* PopDue(MonoTime now);
 
+  // Takes out this entry if it is due, ahead of those that were due earlier.
+  bool PopIfDue(TimerEntry& entry, MonoTime now);
+
   // When PopDue can next have something to report; nullopt when nothing is scheduled.
   std::optional<MonoTime> NextCheckTime() const;
 
@@ -43,8 +46,9 @@ class DeadlineWheel {
   TimerEntry* FindDue(Bucket& bucket, int64_t tick) const;
 
   const Duration granularity_;
-  // Invariant: all entries have a tick above cursor_, and lie in its bucket.
+  // Each entry lies in the bucket of its tick. That is above cursor_, unless some are left due.
   int64_t cursor_;
+  bool may_have_due_ = false;
   std::vector<Bucket> buckets_;
 };
 

@@ -39,6 +39,7 @@ class LinkedList {
 
   bool empty() const { return !head_.linked(); }
   T* front() const { return empty() ? nullptr : static_cast<T*>(head_.next_); }
+  T* back() const { return empty() ? nullptr : static_cast<T*>(head_.previous_); }
 
   // First unlinks the element from its current list of this tag, if any.
   void PushBack(T& element) {

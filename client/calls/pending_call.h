@@ -50,6 +50,7 @@ struct PendingCall : TimerEntry, Linked<struct QueueTag> {
   size_t sent_bytes = 0;       // kSent
   bool awaits_leader = false;  // kBackingOff: to be released when a leader or node comes up
   bool is_near = false;        // the latest try is a stale read in the client's zone
+  bool was_overtaken = false;  // in a congested backlog
   // kSent: the try waits for a lock at the node, which owes no reply before this time.
   std::optional<MonoTime> parked_until;
   // A try may take this much longer than usual.

@@ -17,6 +17,7 @@ SessionManager::Admission SessionManager::Admit(PendingCall& call, ShardId shard
   if (state.current == nullptr || !state.current->HasRoom()) {
     call.stage = PendingCall::Stage::kWaiting;
     state.waiting.PushBack(call);
+    if (state.current != nullptr) state.waiting.MarkCongested();
     awaited_.insert(shard);
     if (state.current != nullptr || state.opening) return Admission::kWaits;
     state.opening = true;
@@ -109,7 +110,7 @@ void SessionManager::End(PendingCall& call) {
   call.session.reset();
 }
 
-PendingCall* SessionManager::NextReady() {
+PendingCall* SessionManager::NextReady(MonoTime late_before) {
   for (auto next = awaited_.begin(); next != awaited_.end();) {
     const auto shard = next++;
     ShardState& state = shards_[*shard];
@@ -120,14 +121,12 @@ PendingCall* SessionManager::NextReady() {
     const bool ready = state.current == nullptr ? !state.opening
                                                 : state.current->HasRoom() ||
                                                       IsShared(*state.current) || CanSwitch(state);
-    if (ready) return state.waiting.PopFront();
+    if (!ready) continue;
+    PendingCall* const call = state.waiting.Next(late_before);
+    call->Linked<QueueTag>::Unlink();
+    return call;
   }
   return nullptr;
-}
-
-PendingCall* SessionManager::NextWaiting(ShardId shard) {
-  auto found = shards_.find(shard);
-  return found == shards_.end() ? nullptr : found->second.waiting.PopFront();
 }
 
 }  // namespace flotilla::client

@@ -15,6 +15,7 @@
 
 #include "base/clock.h"
 #include "base/ids.h"
+#include "client/calls/call_backlog.h"
 #include "client/calls/pending_call.h"
 
 namespace flotilla::client {
@@ -55,10 +56,12 @@ class SessionManager {
   // The write will not be tried again under its session.
   void End(PendingCall& call);
 
+  bool any_waits() const { return !awaited_.empty(); }
   // Pops a waiting write for which Admit can now make progress; null if there is none.
-  PendingCall* NextReady();
-  // Takes out one write that waits for the shard, ready or not; null when there is none.
-  PendingCall* NextWaiting(ShardId shard);
+  // `late_before` is as in CallBacklog.
+  PendingCall* NextReady(MonoTime late_before);
+  // Moves the writes that wait for the shard, ready or not, to `writes`.
+  void TakeWaiting(ShardId shard, CallQueue& writes) { shards_[shard].waiting.MoveAllTo(writes); }
 
  private:
   // A former `current`, which was blocked.
@@ -76,7 +79,7 @@ class SessionManager {
     bool inherited = false;  // `current` was opened at the shard that this one was split off
     bool opening = false;
     Status delayed_by;  // the error that delays opening the session
-    CallQueue waiting;
+    CallBacklog waiting;
     std::vector<Spare> spares;
   };
 

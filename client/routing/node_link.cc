@@ -75,13 +75,17 @@ void NodeLink::Enqueue(PendingCall& call) {
   outbox_.PushBack(call);
 }
 
-void NodeLink::Remove(PendingCall& call) {
+void NodeLink::Remove(PendingCall& call, MonoTime now) {
   FLOTILLA_CHECK(call.link == this);
   if (call.stage == PendingCall::Stage::kSent) {
     const size_t erased = by_try_.erase(call.try_id);
     FLOTILLA_CHECK(erased == 1 && call.sent_bytes <= unanswered_bytes_);
     unanswered_bytes_ -= call.sent_bytes;
-    if (std::exchange(call.parked_until, std::nullopt).has_value()) --parked_;
+    if (std::exchange(call.parked_until, std::nullopt).has_value()) {
+      --parked_;
+    } else {
+      slowest_try_.Add(now - call.sent_at, now);
+    }
   }
   call.Linked<QueueTag>::Unlink();
   call.stage = PendingCall::Stage::kWaiting;
@@ -135,7 +139,8 @@ void NodeLink::Flush(const RouteTable& routes) {
     map_requested_ = true;
     connection_->RequestShardMap(limits_.try_timeout);
   }
-  if (!sending_ && has_message && owed() < limits_.max_unanswered) SendBatch(routes);
+  if (owed() >= limits_.max_unanswered) return outbox_.MarkCongested();
+  if (!sending_ && has_message) SendBatch(routes);
 }
 
 void NodeLink::Connect() {
@@ -154,12 +159,20 @@ void NodeLink::SendBatch(const RouteTable& routes) {
   const MonoTime now = clock_.Now();
   std::vector<OutgoingOperation> batch;
   size_t bytes = 0;
-  while (PendingCall* call = outbox_.front()) {
+  const MonoTime late_before = LateBefore(now);
+  while (PendingCall* call = outbox_.Next(late_before)) {
     FLOTILLA_CHECK(call->link == this && call->stage == PendingCall::Stage::kQueued);
+    if (call->call.deadline <= now) {
+      Remove(*call, now);  // its timer ends it
+      continue;
+    }
     const size_t payload = PayloadBytes(call->call.operation);
     const bool full =
         batch.size() >= limits_.max_batch_operations || bytes + payload > limits_.max_batch_bytes;
-    if (full && !batch.empty()) break;
+    if (full && !batch.empty()) {
+      outbox_.MarkCongested();
+      break;
+    }
     bytes += payload;
     batch.push_back(Outgoing(*call, payload, routes, now));
     sent_.PushBack(*call);
@@ -173,6 +186,7 @@ void NodeLink::SendBatch(const RouteTable& routes) {
     out.shard = test->first;
     out.timeout = limits_.try_timeout;
   }
+  if (batch.empty()) return;
   sending_ = true;
   connection_->Send(batch);
 }
@@ -216,8 +230,10 @@ OutgoingOperation NodeLink::Outgoing(PendingCall& call, size_t payload, const Ro
     FLOTILLA_CHECK_LE(out.acknowledged_below, out.sequence);
     out.first_try = !call.ambiguous;
   }
-  out.timeout =
-      std::min(call.call.deadline - now, limits_.try_timeout + call.extra_time + out.wait);
+  // A try that ended behind the client's own backlog would only start over at the back.
+  const Duration backlog = std::chrono::floor<std::chrono::seconds>(TransferTime());
+  out.timeout = std::min(call.call.deadline - now,
+                         limits_.try_timeout + backlog + call.extra_time + out.wait);
   out.traceparent = call.call.traceparent;
   return out;
 }
@@ -235,7 +251,7 @@ void NodeLink::Break(const Status& why) {
   CallQueue sent;
   CallQueue unsent;
   sent.TakeAll(sent_);
-  unsent.TakeAll(outbox_);
+  outbox_.MoveAllTo(unsent);
   owner_.OnLinkDown(*this, why, sent, unsent);
 }
 
@@ -282,7 +298,7 @@ void NodeLink::OnReplies(std::vector<Reply> replies) {
       continue;
     }
     PendingCall& call = *found->second;
-    Remove(call);
+    Remove(call, heard_at_);
     owner_.OnLinkReply(*this, call, std::move(reply));
   }
   owner_.EndEvents();

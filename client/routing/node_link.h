@@ -16,6 +16,8 @@
 #include "absl/container/flat_hash_map.h"
 #include "base/clock.h"
 #include "base/random.h"
+#include "base/recent_maximum.h"
+#include "client/calls/call_backlog.h"
 #include "client/calls/pending_call.h"
 #include "client/routing/circuit_breaker.h"
 #include "client/routing/kv_channel.h"
@@ -93,11 +95,13 @@ class NodeLink final : public KvConnectionEvents {
   bool IsStalled() const { return open_ && owed() > 0 && clock_.Now() >= StalledAt(); }
   // The time that a slow network may need to transfer the unanswered requests.
   Duration TransferTime() const;
+  // A call whose deadline is before this time is unlikely to be answered in time.
+  MonoTime LateBefore(MonoTime now) const { return now + slowest_try_.At(now) * 5 / 4; }
 
   // Takes the call into the outbox; it leaves with the next Flush.
   void Enqueue(PendingCall& call);
   // Forgets a call that is queued or sent here; its reply will be ignored.
-  void Remove(PendingCall& call);
+  void Remove(PendingCall& call) { Remove(call, clock_.Now()); }
   // Ends the wait of a parked call: from now on the node owes its reply.
   void Unpark(PendingCall& call);
   // Any call may wait at the node for the locks of a transaction, so silence alone proves nothing.
@@ -124,6 +128,7 @@ class NodeLink final : public KvConnectionEvents {
   size_t owed() const { return by_try_.size() - parked_; }
   // Starts the silence limits that are not running yet. Call it before the reply counts as owed.
   void ExpectReply(MonoTime now);
+  void Remove(PendingCall& call, MonoTime now);
   void Connect();
   void SendBatch(const RouteTable& routes);
   OutgoingOperation Outgoing(PendingCall& call, size_t payload, const RouteTable& routes,
@@ -153,7 +158,8 @@ class NodeLink final : public KvConnectionEvents {
   bool is_tested_ = false;  // since the last reply
   std::optional<std::pair<ShardId, Operation>> unsent_test_;
 
-  CallQueue outbox_;
+  RecentMaximum slowest_try_;  // whether it was answered or given up
+  CallBacklog outbox_;
   CallQueue sent_;
   absl::flat_hash_map<uint64_t, PendingCall*> by_try_;  // of sent_
   size_t unanswered_bytes_ = 0;                         // of sent_

@@ -94,6 +94,12 @@ void NodeSet::Deprioritize(const NodeLink& link) {
   ProbeDue();
 }
 
+MonoTime NodeSet::LateBefore(MonoTime now) const {
+  MonoTime latest = now;
+  for (const auto& link : links_) latest = std::max(latest, link->LateBefore(now));
+  return latest;
+}
+
 std::optional<MonoTime> NodeSet::next_probe_at() const {
   std::optional<MonoTime> next;
   for (const auto& link : links_) {

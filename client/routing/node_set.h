@@ -46,6 +46,8 @@ class NodeSet {
   // Records that `link` did not help. Prefers the next node if `link` was the preferred one, and
   // probes the failing nodes that are due.
   void Deprioritize(const NodeLink& link);
+  // NodeLink::LateBefore of the slowest link.
+  MonoTime LateBefore(MonoTime now) const;
   // When a failing node can next be probed; nullopt when none waits for that.
   std::optional<MonoTime> next_probe_at() const;
 

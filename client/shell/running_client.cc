@@ -17,6 +17,8 @@ namespace {
 constexpr size_t kMaxCallBytes = 15 << 20;
 // The approximate memory cost of a pending call besides its payload.
 constexpr size_t kCallOverheadBytes = 512;
+// Renewals and replies must not wait while the core takes in all that a program has piled up.
+constexpr size_t kCallsPerTurn = 4096;
 // Renewals may exceed max_pending_bytes by this much.
 constexpr size_t kRenewalReserveBytes = 4 << 20;
 // A renewal that takes longer, while other calls are pending, is repeated on another connection.
@@ -183,7 +185,9 @@ bool RunningClient::Admit(Call& call, size_t limit) {
 void RunningClient::Enqueue(Call call, bool is_lone) {
   {
     MutexLock lock(mu_);
-    inbox_.push_back(std::move(call));
+    if (inbox_.empty() || inbox_.back().size() == kCallsPerTurn)
+      inbox_.emplace_back().reserve(std::bit_ceil(calls_in_last_turn_));
+    inbox_.back().push_back(std::move(call));
     expects_lone_call_ = is_lone;
   }
   loop_.Wake();
@@ -191,6 +195,7 @@ void RunningClient::Enqueue(Call call, bool is_lone) {
 
 void RunningClient::Turn() {
   std::vector<Call> calls;
+  bool has_more = false;
   {
     MutexLock lock(mu_);
     if (expects_lone_call_ && pending_bytes_.load() == 0) {
@@ -198,11 +203,12 @@ void RunningClient::Turn() {
       if (!has_coordinated_) loop_.AllowParking();
     }
     if (inbox_.empty()) return;
-    calls.swap(inbox_);
-    // Growing from nothing would move each call of the next batch once more.
-    constexpr size_t kReservedCallsMax = 4096;
-    inbox_.reserve(std::min(std::bit_ceil(calls.size()), kReservedCallsMax));
+    calls = std::move(inbox_.front());
+    inbox_.pop_front();
+    calls_in_last_turn_ = calls.size();
+    has_more = !inbox_.empty();
   }
+  if (has_more) loop_.Wake();
   core_->Execute(std::move(calls));
 }
 

@@ -10,6 +10,7 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <deque>
 #include <memory>
 #include <string>
 #include <utility>
@@ -94,7 +95,9 @@ class RunningClient {
 
   std::atomic<size_t> pending_bytes_{0};
   Mutex mu_;
-  std::vector<Call> inbox_ ABSL_GUARDED_BY(mu_);
+  std::deque<std::vector<Call>> inbox_ ABSL_GUARDED_BY(mu_);  // an element for each turn
+  // An element that grew from nothing would move each of its calls once more.
+  size_t calls_in_last_turn_ ABSL_GUARDED_BY(mu_) = 0;
   bool expects_lone_call_ ABSL_GUARDED_BY(mu_) = false;
   // Watches, leases and locks need the loop's thread while no call is pending.
   bool has_coordinated_ ABSL_GUARDED_BY(mu_) = false;

@@ -101,6 +101,22 @@ TEST(DeadlineWheel, NextLookIsWhenSomethingIsDue) {
   EXPECT_EQ(Popped(wheel, *wheel.NextCheckTime()), 2);
 }
 
+TEST(DeadlineWheel, MissesNoEntryIfItsOwnerFallsBehind) {
+  DeadlineWheel wheel(kStart, milliseconds(1));
+  Item one(1);
+  Item two(2);
+  Item urgent(3);
+  wheel.Schedule(one, kStart + milliseconds(1));
+  wheel.Schedule(two, kStart + milliseconds(2));
+  wheel.Schedule(urgent, kStart + milliseconds(3));
+  EXPECT_FALSE(wheel.PopIfDue(urgent, kStart + milliseconds(2)));
+  EXPECT_TRUE(wheel.PopIfDue(urgent, kStart + milliseconds(3)));
+  EXPECT_EQ(Popped(wheel, kStart + milliseconds(3)), 1);
+  EXPECT_LE(wheel.NextCheckTime(), kStart + milliseconds(3));
+  EXPECT_EQ(Popped(wheel, kStart + seconds(10)), 2);
+  EXPECT_EQ(Popped(wheel, kStart + seconds(10)), -1);
+}
+
 TEST(DeadlineWheel, EntriesCanMoveAndLeave) {
   DeadlineWheel wheel(kStart, milliseconds(4));
   Item moved(1);
