@@ -13,7 +13,7 @@ AREAS = ("election", "log", "commit", "reads", "membership", "snapshots", "space
          "in_place", "rewrites", "sends", "expiry", "commands", "outage", "backup", "scrub",
          "upgrade", "users", "watches", "leases", "transactions", "redis_scripts",
          "trees", "blocking", "databases", "channels", "rollback", "links", "operators",
-         "repair", "independent", "harness")
+         "repair", "overload", "independent", "harness")
 
 
 @dataclasses.dataclass(frozen=True)

@@ -316,6 +316,8 @@ flotilla_library(simulation_all
     worlds.cc
     cluster/healing_cluster.cc
     cluster/moving_world.cc
+    overload/loading_client.cc
+    overload/overload_world.cc
     repair/disk_damage.cc
     repair/repair_world.cc
     rollback/rollback_world.cc
@@ -332,6 +334,8 @@ flotilla_library(simulation_all
     worlds.h
     cluster/healing_cluster.h
     cluster/moving_world.h
+    overload/loading_client.h
+    overload/overload_world.h
     repair/disk_damage.h
     repair/repair_world.h
     rollback/rollback_world.h

@@ -5,6 +5,7 @@
 #include "tests/simulation/backup/backup_world.h"
 #include "tests/simulation/cluster/cluster_world.h"
 #include "tests/simulation/cluster/moving_world.h"
+#include "tests/simulation/overload/overload_world.h"
 #include "tests/simulation/raft/raft_world.h"
 #include "tests/simulation/repair/repair_world.h"
 #include "tests/simulation/rollback/rollback_world.h"
@@ -32,6 +33,7 @@ std::vector<NamedWorld> AllWorlds() {
       {"upgrade", RunUpgradeWorld, RequiredUpgradeMarks(), 20},
       {"moving", RunMovingWorld, RequiredMovingMarks(), 20},
       {"space", RunSpaceWorld, {}, 5, kSpaceRegressions},
+      {"overload", RunOverloadWorld, {}, 5},
       // Together these get as many seeds as the store world, where each feature is rarer.
       {"expiry", store_with({kTtls, kRedis}), {}, 8},
       {"coordination", store_with({kTtls, kLeases, kWatches}), {}, 6, kCoordinationRegressions},

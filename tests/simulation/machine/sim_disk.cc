@@ -57,6 +57,8 @@ class SimDisk::OpenFile : public File {
 
   absl::Status Write(uint64_t offset, std::string_view data) override {
     FLOTILLA_RETURN_IF_ERROR(BeginWrite());
+    if (path_.find("/log/") != std::string::npos)
+      disk_.latency_ += disk_.options_.time_per_written_byte * std::ssize(data);
     if (disk_.write_watcher_) disk_.write_watcher_(path_, offset, data);
     if (holds_data_ && disk_.DrawFault(disk_.fail_next_write_, disk_.options_.write_error)) {
       ++disk_.counts_.write_errors;
@@ -446,6 +448,7 @@ absl::Status SimDisk::Begin(DiskCall call, std::string_view path) {
   if (hangs_) latency_ += std::chrono::hours(1);
   // Hundreds of tiny tables stand for a few real ones.
   if (path.ends_with(".ldb")) return absl::OkStatus();
+  if (call == DiskCall::kSync) latency_ += options_.time_per_sync;
   const Duration mean = LatencyOf(call);
   if (mean > Duration::zero()) latency_ += random_.Exponential(mean);
   if (options_.stall > 0 && random_.Chance(options_.stall, 1'000'000)) {

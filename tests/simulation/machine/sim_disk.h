@@ -57,6 +57,8 @@ struct SimDiskOptions {
   Duration read_latency_mean{};
   Duration write_latency_mean{};
   Duration sync_latency_mean{};
+  Duration time_per_written_byte{};
+  Duration time_per_sync{};
   uint32_t stall = 0;                             // per million: the call costs a stall besides
   Duration stall_mean = std::chrono::seconds(1);  // and kLongestStall at most
 };

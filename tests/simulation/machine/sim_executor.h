@@ -3,6 +3,7 @@
 #ifndef FLOTILLA_TESTS_SIMULATION_MACHINE_SIM_EXECUTOR_H_
 #define FLOTILLA_TESTS_SIMULATION_MACHINE_SIM_EXECUTOR_H_
 
+#include <algorithm>
 #include <deque>
 
 #include "absl/container/flat_hash_map.h"
@@ -35,6 +36,8 @@ class SimExecutor : public Executor {
   // The process is not scheduled before `until` (SIGSTOP, a long pause): tasks and timers that
   // become due meanwhile run then, in order. An earlier time than before ends the stall then.
   void Stall(Duration until);
+  // The running task has used the processor for this long, so the next one begins later.
+  void Spend(Duration time) { stalled_until_ = std::max(stalled_until_, world_.now()) + time; }
   Duration stalled_until() const { return stalled_until_; }
   // How often a stall made something wait.
   uint64_t held_back() const { return held_back_; }

@@ -48,6 +48,7 @@ class SpaceWorld {
   void RefuseWritesOnOneDisk();
   void ReturnWithLittleRoom();
   void DeleteHalf();
+  void CutAllLinks(bool are_cut);
   void CutAllLinksSoon(int times);
   void CheckRecovery();
   void AwaitWell();
@@ -201,7 +202,7 @@ void SpaceWorld::LeaveUncommittedEntries() {
       shards, [&](const auto& one) { return host_.LeaderOf(one.shard) == NodeIndex{0}; });
   if (led == shards.end()) return;
   record_.Mark("space.uncommitted_entries");
-  for (NodeIndex node = 0; node < kFilledNodes; ++node) network_.Isolate(node, kFilledNodes, true);
+  CutAllLinks(true);
   constexpr size_t kKeyBytes = 1000;
   uint64_t keys = std::min(ReservedBytesOn(1), ReservedBytesOn(2)) * 3 / 10 / kKeyBytes;
   for (uint64_t number = 0; keys > 0; ++number) {
@@ -350,16 +351,17 @@ void SpaceWorld::DeleteHalf() {
   Perform("further deletes", std::move(deletes));
 }
 
+void SpaceWorld::CutAllLinks(bool are_cut) {
+  for (NodeIndex node = 0; node < kFilledNodes; ++node)
+    network_.Isolate(node, kFilledNodes, are_cut);
+}
+
 // The next leaders find their followers' room used up by entries that are not committed.
 void SpaceWorld::CutAllLinksSoon(int times) {
-  const auto block = [this](bool is_blocked) {
-    for (NodeIndex node = 0; node < kFilledNodes; ++node)
-      network_.Isolate(node, kFilledNodes, is_blocked);
-  };
   const Duration delay = random_.Exponential(std::chrono::milliseconds(times == 3 ? 5 : 1'000));
-  world_.After(delay, EventKind::kWorld, kWorldNode, [block] { block(true); });
+  world_.After(delay, EventKind::kWorld, kWorldNode, [this] { CutAllLinks(true); });
   world_.After(delay + std::chrono::seconds(2), EventKind::kWorld, kWorldNode, [=, this] {
-    block(false);
+    CutAllLinks(false);
     if (times > 1) CutAllLinksSoon(times - 1);
   });
 }
