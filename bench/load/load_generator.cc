@@ -10,6 +10,7 @@
 #include <cstdio>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -52,6 +53,7 @@ struct Arguments {
   double begin_at = 0;
   bool serves_echo = false;
   bool stale = false;
+  std::string held_lock;
   ClientOptions client;
   WorkloadOptions workload;
   LoadOptions load;
@@ -78,6 +80,7 @@ void Describe(CLI::App& app, Arguments& arguments) {
   app.add_option("--pending-bytes", arguments.client.max_pending_bytes,
                  "flotilla: what the client admits");
   app.add_option("--zone", arguments.client.zone, "flotilla: the client's zone");
+  app.add_option("--hold-lock", arguments.held_lock, "flotilla: the load's client holds this key");
   app.add_flag("--stale", arguments.stale, "flotilla: gets are stale reads");
   app.add_option("--workload", arguments.mix,
                  "fill writes each key once, and ends; insert writes only new keys")
@@ -133,7 +136,8 @@ absl::StatusOr<std::unique_ptr<Client>> ConnectClient(const Arguments& arguments
   return *std::move(client);
 }
 
-absl::StatusOr<std::unique_ptr<Store>> Connect(const Arguments& arguments) {
+absl::StatusOr<std::unique_ptr<Store>> Connect(const Arguments& arguments,
+                                               std::optional<HeldLock>* lock) {
   const UnaryOptions unary = UnaryOptionsOf(arguments);
   if (arguments.stale && arguments.store != "flotilla") {
     return absl::InvalidArgumentError("--stale needs --store flotilla");
@@ -148,6 +152,11 @@ absl::StatusOr<std::unique_ptr<Store>> Connect(const Arguments& arguments) {
   if (arguments.store == "echo") return NewEchoStore(arguments.endpoints);
   if (arguments.store == "unary") return NewUnaryFlotillaStore(unary);
   FLOTILLA_ASSIGN_OR_RETURN(std::unique_ptr<Client> client, ConnectClient(arguments));
+  if (!arguments.held_lock.empty()) {
+    StatusOr<HeldLock> held = client->Lock(arguments.held_lock);
+    if (!held.ok()) return AbslStatusOf(held.status());
+    lock->emplace(*std::move(held));
+  }
   return std::make_unique<FlotillaStore>(
       std::move(client), arguments.stale ? ReadLevel::kStale : ReadLevel::kLinearizable);
 }
@@ -266,7 +275,8 @@ absl::Status RunAndReport(Arguments arguments) {
     arguments.load.operations = workload.Length();
   }
 
-  const auto store = Connect(arguments);
+  std::optional<HeldLock> lock;
+  const auto store = Connect(arguments, &lock);
   if (arguments.begin_at > 0) {
     arguments.load.warm_up =
         FromSeconds(arguments.begin_at) - std::chrono::system_clock::now().time_since_epoch();
@@ -282,6 +292,7 @@ absl::Status RunAndReport(Arguments arguments) {
   } else if (store.ok()) {
     status = RunLoad(**store, workload, arguments.load, &result);
   }
+  if (lock.has_value()) result.figures["locks_lost"] = lock->Lost() ? 1 : 0;
   if (status.ok()) std::puts(Report(arguments, result).dump().c_str());
   return status;
 }

@@ -15,7 +15,7 @@ import signal
 import time
 from collections.abc import Callable, Mapping
 
-from bench.suite import go_load, growth, machine, picture, real_figures, targets
+from bench.suite import go_load, growth, machine, overload, picture, real_figures, targets
 from bench.suite.case import Case, Report, beside_etcd
 from bench.suite.measure import is_disturbed, measure_on, progress_line
 from bench.suite.rounds import chosen, quietness, setting
@@ -41,6 +41,7 @@ ONE_SHARD = ("--shards=1", "--split-size=0", "--split-load=0")
 LARGE_SHARD = Case(flags=ONE_SHARD, workload="insert", value_bytes=2500, operations=3_200_000)
 LONE_GETS = Case(workload="get", processes=32, callers=1, filled=True)
 IDLE = Case(warm_up=3, seconds=6).with_shards(256)
+OVERLOAD = Case(seconds=20)
 QUEUED_JOBS = 1_000_000
 # Each run of these gets a new cluster.
 SHORT = {
@@ -178,10 +179,15 @@ def _queue(runner: Runner) -> None:
     runner.runs["queue"] = [growth.aged_queue(jobs, runner.say)]
 
 
+def _overload(runner: Runner) -> None:
+    runner.runs["overload"] = [overload.run(runner.scaled(OVERLOAD), runner.say)]
+
+
 GROUPS: dict[str, Callable[[Runner], None]] = {
     **{name: functools.partial(_short, cases) for name, cases in SHORT.items()},
     "go": _go, "large": _large, "ttl": _ttl, "sustained": _sustained,
     "idle": _idle, "busy_keys": _busy_keys, "queue": _queue, "large_shard": _large_shard,
+    "overload": _overload,
 }
 # ONLY=growth stands for these.
 GROWTH = ("scan1", "scan_128shards", "put_16procs", "get_32procs", "put_256shards", "idle",

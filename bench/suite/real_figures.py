@@ -25,7 +25,8 @@ LAST_LINE = ("ttl_present_share", "put_ttl_share", "get_3m_ratio", "put_16k_rati
              "sustained_last_share", "sustained_slowest_second", "write_amplification",
              "large_shard_slowest_second", "put_256shards_share", "scan_128shards_ratio",
              "idle_256shards_percent", "queue_aged_cost", "multi_hot_share", "script_hot_share",
-             "put_16procs_ratio", "get_32procs_ratio", "get_32procs_echo_share", "go_put_ratio")
+             "put_16procs_ratio", "get_32procs_ratio", "get_32procs_echo_share", "go_put_ratio",
+             "overload_share", "overload_recovery_s", "overload_locks_lost")
 # The loads whose rates are compared, with their labels in the picture.
 RATES = {
     "put256": "puts, 256 callers",
@@ -92,6 +93,9 @@ def figures(runs: Runs) -> dict[str, float]:
         found["idle_256shards_percent"] = report["percent"]
     for report in runs.get("queue", ()):
         found["queue_aged_cost"] = report["last_us"] / report["first_us"]
+    for report in runs.get("overload", ()):
+        found |= {f"overload_{name}": report[name]
+                  for name in ("share", "recovery_s", "locks_lost")}
     for report in runs.get("large_shard", ()):
         slowest = min(second["per_s"] for second in report["seconds"] or [report])
         found["large_shard_slowest_second"] = slowest / report["per_s"]
