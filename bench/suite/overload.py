@@ -106,6 +106,8 @@ def run(case: Case, say: Callable[[str], None]) -> Report:
         recovery = _seconds_until_normal(cluster, 2 * idle)
         rates = [second["per_s"] for second in report["seconds"]]
         say(f"overload: successes in each second: {rates}")
-        return {"share": statistics.fmean(rates[-max(1, len(rates) // LAST_PART):]) / capacity,
-                "recovery_s": recovery, "locks_lost": report["locks_lost"] + has_lost_lock(),
-                "capacity": capacity, "other_work": others.share()}
+        other_work = others.share()
+        locks_lost = report["locks_lost"] + has_lost_lock()
+    return {"share": statistics.fmean(rates[-max(1, len(rates) // LAST_PART):]) / capacity,
+            "recovery_s": recovery, "locks_lost": locks_lost, "capacity": capacity,
+            "other_work": other_work}

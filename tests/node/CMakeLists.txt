@@ -56,8 +56,8 @@ flotilla_test(node
     replica/snapshot_rig.cc
     replica/snapshot_rig.h
     replica/snapshot_test.cc
-    replica/split_test.cc
     replica/proposal_window_test.cc
+    replica/split_test.cc
     replica/write_throttle_test.cc
     requests/any_node_test.cc
     requests/authorization_test.cc
@@ -78,6 +78,7 @@ flotilla_test(node
     state/data_dir_test.cc
     state/disk_health_test.cc
     state/disk_space_test.cc
+    state/pinned_views_test.cc
     state/outage_watch_test.cc
     state/retired_states_test.cc
     state/reap_pace_test.cc
