@@ -92,7 +92,10 @@ double LoadingClient::Offer(double per_second, Duration time) {
   return RateDuring([&] {
     double due = 0;
     for (const Duration end = world_.now() + time; world_.now() < end;) {
-      for (due += per_second / kStepsPerSecond; due >= 1; --due, ++counts_.open) Write();
+      due += per_second / kStepsPerSecond;
+      const auto writes = static_cast<uint64_t>(due);
+      due -= static_cast<double>(writes);
+      for (uint64_t made = 0; made < writes; ++made, ++counts_.open) Write();
       world_.RunFor(Duration(1s) / kStepsPerSecond);
     }
   });
