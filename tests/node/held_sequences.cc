@@ -11,9 +11,9 @@ class HeldSequences::HeldSequence : public Sequence {
         use_(use),
         held_(source.held_),
         live_(source.live_) {
-    live_->insert(this);
+    live_->push_back(this);
   }
-  ~HeldSequence() override { live_->erase(this); }
+  ~HeldSequence() override { std::erase(*live_, this); }
 
   void Run(Task work, Task done) override {
     if (held_->contains(use_)) {
@@ -34,7 +34,7 @@ class HeldSequences::HeldSequence : public Sequence {
   const std::unique_ptr<Sequence> base_;
   const Use use_;
   const std::shared_ptr<std::set<Use>> held_;
-  const std::shared_ptr<std::set<HeldSequence*>> live_;
+  const std::shared_ptr<std::vector<HeldSequence*>> live_;
   std::vector<std::pair<Task, Task>> waiting_;
 };
 

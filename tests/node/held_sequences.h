@@ -27,7 +27,9 @@ class HeldSequences : public SequenceSource {
   SequenceSource& base_;
   // Shared with the sequences.
   std::shared_ptr<std::set<Use>> held_ = std::make_shared<std::set<Use>>();
-  std::shared_ptr<std::set<HeldSequence*>> live_ = std::make_shared<std::set<HeldSequence*>>();
+  // In the order of their creation, because that of their addresses differs from run to run.
+  std::shared_ptr<std::vector<HeldSequence*>> live_ =
+      std::make_shared<std::vector<HeldSequence*>>();
 };
 
 }  // namespace flotilla::node
