@@ -156,6 +156,8 @@ Error DeadlineExceeded(Outcome outcome, std::string_view why) {
   return error;
 }
 
+Error CallerHasGone() { return DeadlineExceeded(Outcome::kNotApplied, "the caller has gone"); }
+
 Error LeadershipLost(Outcome outcome) {
   Error error = Make(absl::StatusCode::kAborted, Reason::kLeadershipLost,
                      "leadership changed while the write was being replicated");

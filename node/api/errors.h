@@ -37,6 +37,7 @@ Error Overloaded(std::string what);
 Error DiskFull();
 // `why` says what delayed the request, if that is known.
 Error DeadlineExceeded(Outcome outcome, std::string_view why = {});
+Error CallerHasGone();
 Error LeadershipLost(Outcome outcome);
 Error ForwardLost(NodeId to, Outcome outcome);
 Error ShuttingDown();

@@ -112,9 +112,7 @@ void PendingWrites::FailWaiting(const Error& error) {
 }
 
 void PendingWrites::DropAbandoned() {
-  for (PendingWrite& write : waiting_.TakeIf(IsAbandoned)) {
-    Fail(write, DeadlineExceeded(Outcome::kNotApplied, "the caller has gone"));
-  }
+  for (PendingWrite& write : waiting_.TakeIf(IsAbandoned)) Fail(write, CallerHasGone());
 }
 
 void PendingWrites::Expire(MonoTime now, const Error& unproposed) {

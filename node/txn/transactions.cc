@@ -31,8 +31,7 @@ void Transactions::OpenSnapshot(PendingRead read) {
 }
 
 void Transactions::Turn(bool has_writes) {
-  const MonoTime now = context_.Now();
-  waiters_.Continue(now + finisher_.times().LockLimit(now));
+  waiters_.Continue(finisher_.times().LockLimit(context_.Now()));
   if (has_writes) finisher_.ForgetFinished();
 }
 

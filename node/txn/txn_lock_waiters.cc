@@ -173,14 +173,17 @@ kv::LockHolder TxnLockWaiters::FindHolder(Waiter& waiter) const {
   return waiter.holder = kv::kNoLockHolder;
 }
 
-void TxnLockWaiters::Continue(MonoTime late_before) {
+void TxnLockWaiters::Continue(Duration time_elsewhere) {
   if (!std::exchange(is_due_, false)) return;
   ContinuePlain();
   for (auto& [waiter, error] : ContinueTransactions()) Refuse(waiter, error);
-  if (!has_too_many_parts_) AdmitFromBacklog(late_before);
+  if (!has_too_many_parts_ && size() > waiters_.size()) AdmitFromBacklog(time_elsewhere);
 }
 
-void TxnLockWaiters::AdmitFromBacklog(MonoTime late_before) {
+void TxnLockWaiters::AdmitFromBacklog(Duration time_elsewhere) {
+  // A transaction waits for another one to end, and then needs two steps here. One step is spare.
+  const MonoTime late_before =
+      context_.Now() + 4 * slowest_step_.At(context_.Now()) + time_elsewhere;
   for (size_t admitted = 0; admitted < kAdmittedAtOnce && size() > waiters_.size();) {
     while (!backlog_.empty() && backlog_.front().until < late_before)
       late_.splice(late_.begin(), backlog_, backlog_.begin());
@@ -188,7 +191,7 @@ void TxnLockWaiters::AdmitFromBacklog(MonoTime late_before) {
     if (std::get<PendingWrite>(from.front().request).is_abandoned()) {
       Waiter waiter = std::move(from.front());
       from.pop_front();
-      Refuse(waiter, DeadlineExceeded(Outcome::kNotApplied, "the caller has gone"));
+      Refuse(waiter, CallerHasGone());
       continue;
     }
     waiters_.splice(waiters_.end(), from, from.begin());
@@ -282,9 +285,12 @@ void TxnLockWaiters::Propose(Place waiter) {
   // A second copy of a prepare could lock its keys again after the transaction has ended.
   FLOTILLA_CHECK(waiter->kind != Kind::kPlain && !waiter->is_proposed);
   waiter->is_proposed = true;
-  PendingWrite attempt = AttemptOf(
-      std::get<PendingWrite>(waiter->request),
-      lifetime_.Guard([this, waiter](WriteReply reply) { OnAnswer(waiter, std::move(reply)); }));
+  PendingWrite attempt =
+      AttemptOf(std::get<PendingWrite>(waiter->request),
+                lifetime_.Guard([this, waiter, proposed_at = context_.Now()](WriteReply reply) {
+                  slowest_step_.Add(context_.Now() - proposed_at, context_.Now());
+                  OnAnswer(waiter, std::move(reply));
+                }));
   attempt.handles_locks = true;
   context_.propose(std::move(attempt));
 }

@@ -21,6 +21,7 @@
 #include "base/clock.h"
 #include "base/ids.h"
 #include "base/lifetime.h"
+#include "base/recent_maximum.h"
 #include "kv/commands/txn_operations.h"
 #include "kv/txn_state.h"
 #include "node/requests/pending_request.h"
@@ -43,9 +44,9 @@ class TxnLockWaiters {
 
   // Call this when the locks, or their ages, may have changed.
   void OnLocksChanged() { is_due_ = size() > 0; }
-  // Tries the requests that may go on. A turn calls it before it proposes. A transaction whose
-  // deadline is before `late_before` is unlikely to finish in time.
-  void Continue(MonoTime late_before);
+  // Tries the requests that may go on. A turn calls it before it proposes. The other shards
+  // of a transaction may need `time_elsewhere` for their steps.
+  void Continue(Duration time_elsewhere);
 
   void Expire(MonoTime now);
   // No wait ends before this.
@@ -86,7 +87,7 @@ class TxnLockWaiters {
   void NoteEndOfWait(Waiter& waiter);
   kv::LockHolder FindHolder(Waiter& waiter) const;
   void ContinuePlain();
-  void AdmitFromBacklog(MonoTime late_before);
+  void AdmitFromBacklog(Duration time_elsewhere);
   // Returns the PrepareTxns that must not wait, and the BeginTxns that are no longer permitted.
   std::vector<std::pair<Waiter, Error>> ContinueTransactions();
   std::optional<Error> AuthorizeAgain(const Waiter& waiter) const;
@@ -104,6 +105,7 @@ class TxnLockWaiters {
   std::list<Waiter> backlog_;
   std::list<Waiter> late_;
   bool has_too_many_parts_ = false;  // a BeginTxn has waited for that in the last pass
+  RecentMaximum slowest_step_;       // in this shard, from its proposal to its answer
   bool is_due_ = false;
   std::optional<MonoTime> earliest_;
   Lifetime lifetime_;

@@ -2,6 +2,7 @@
 // shards. The simulator's store world checks their answers under faults.
 #include <algorithm>
 #include <chrono>
+#include <climits>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -465,20 +466,29 @@ TEST_F(NodeTransactions, UnderOverloadTransactionsGoOnCommitting) {
   ApplySlowly(rig_.LeaderOf(ShardId(1)), std::chrono::milliseconds(100));
   const std::string home = "{" + KeyIn(0) + "}";
   const std::string other = "{" + KeyIn(1) + "}";
-  const MonoTime overloaded = Now() + 2 * kTimeout;
+  int sent = 0;
   int commits = 0;
-  // The shard can take about 800 a second.
-  for (int sent = 0; Now() < overloaded + kTimeout; ++sent) {
-    const auto count = [&](const WriteReply& reply) {
-      if (reply.error.ok() && Now() > overloaded && !is_stopping_) ++commits;
-    };
-    const std::string number = std::to_string(sent);
-    Send(IncrementAll({home + number, other + number}), count, kTimeout);
-    if (sent % 20 == 0) Pass(std::chrono::milliseconds(10));
-  }
+  const auto count = [&](const WriteReply& reply) {
+    --running_;
+    commits += reply.error.ok() ? 1 : 0;
+  };
+  // Offers 2,000 a second, of which the shard can take 850 at most, and returns the commits.
+  const auto offer = [&](Duration time, int running_max) {
+    commits = 0;
+    for (const MonoTime end = Now() + time; Now() < end; Pass(std::chrono::milliseconds(10))) {
+      for (int i = 0; i < 20 && running_ < running_max; ++i) {
+        const std::string number = std::to_string(++sent);
+        ++running_;
+        Send(IncrementAll({home + number, other + number}), count, kTimeout);
+      }
+    }
+    return commits;
+  };
+  // The times are long, because the engines stall at random.
+  const int capacity = offer(10 * kTimeout, /*running_max=*/256);
+  offer(2 * kTimeout, INT_MAX);
+  EXPECT_GT(offer(10 * kTimeout, INT_MAX), capacity * 3 / 4);
   Stop();
-  Pass(kTimeout);
-  EXPECT_GT(commits, 1000);
 }
 
 TEST_F(NodeTransactions, TransactionsLearnToWaitForASlowShard) {
