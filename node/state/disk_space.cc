@@ -86,8 +86,8 @@ void DiskSpace::OnChecked(const SpaceReading& reading, const SpaceNeeds& needs) 
   // Most of what the flushes leave stays free for compactions. If they leave nothing, a few deletes
   // still pass, because the flush leaves out the rows that they delete.
   const uint64_t room = Beyond(usable_bytes_, limits().tables);
-  backlog_limit_ =
-      std::max({Beyond(room, BytesToFlush(needs)) / 4, room / 16, uint64_t{kLeastBacklogBytes}});
+  room_after_flushes_ = Beyond(room, BytesToFlush(needs));
+  backlog_limit_ = std::max({room_after_flushes_ / 4, room / 16, uint64_t{kLeastBacklogBytes}});
 }
 
 // In the usual interval, fast writers could use up the whole reserve.
@@ -122,15 +122,22 @@ ReplicaSpace::~ReplicaSpace() {
   SetTombstones(0, 0);
 }
 
+// The entries will take as much again in the memtable.
 uint64_t ReplicaSpace::RoomForEntries() const {
-  const uint64_t limit = node_.backlog_limit_;
-  // Any room admits a whole message, so each replica could exceed its share many times over.
-  const uint64_t of_share = std::min(Beyond(limit / node_.replicas_, log_bytes_ + unflushed_bytes_),
-                                     Beyond(2 * limit, node_.backlog_bytes_));
-  const uint64_t room = node_.is_low_ ? std::max(Beyond(limit, node_.backlog_bytes_), of_share)
-                                      : Beyond(node_.unchecked_limit_, node_.unchecked_bytes_);
-  // The entries will take as much again in the memtable.
+  const uint64_t room =
+      node_.is_low_ ? RoomForBacklog() : Beyond(node_.unchecked_limit_, node_.unchecked_bytes_);
   return room - room / 2;
+}
+
+uint64_t ReplicaSpace::RoomForBacklog() const {
+  const uint64_t limit = node_.backlog_limit_;
+  const uint64_t of_share = Beyond(limit / node_.replicas_, log_bytes_ + unflushed_bytes_);
+  // Any room admits a whole message, so the shares need a common bound. The backlog of a stuck
+  // replica can exceed any multiple of the limit, so the space that is really free counts too.
+  const uint64_t of_all_shares =
+      std::max(Beyond(2 * limit, node_.backlog_bytes_),
+               Beyond(node_.room_after_flushes_ / 2, node_.unchecked_bytes_));
+  return std::max(Beyond(limit, node_.backlog_bytes_), std::min(of_share, of_all_shares));
 }
 
 // The followers' reserves are taken to be as large as this node's.

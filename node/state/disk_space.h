@@ -87,6 +87,7 @@ class DiskSpace {
   uint64_t room_for_balancer_ = 0;
   uint64_t room_to_rewrite_ = 0;
   uint64_t rewritten_bytes_ = 0;
+  uint64_t room_after_flushes_ = 0;
   uint64_t backlog_limit_ = 0;
   // The entries and rows since the last check, and how many a disk that is not low may take.
   uint64_t unchecked_bytes_ = 0;
@@ -143,6 +144,7 @@ class ReplicaSpace {
   bool HoldsManyTombstones() const;
 
  private:
+  uint64_t RoomForBacklog() const;
   bool ExceedsPartOfRoom(uint64_t own_bytes, uint64_t all_bytes, uint64_t parts) const;
   void SetBacklog(uint64_t log_bytes, uint64_t unflushed_bytes);
   void SetTombstones(uint64_t bytes, uint64_t held_bytes);

@@ -86,6 +86,15 @@ TEST_F(DiskSpaceTest, ManyReplicasDoNotEachTakeAWholeMessage) {
   EXPECT_LE(taken, (limits_.reserve - limits_.tables) / 2);
 }
 
+TEST_F(DiskSpaceTest, ALargeStuckBacklogStopsNoOtherReplicaWhileThereIsSpace) {
+  LeaveOnlyTheReserve();
+  one_.OnAccepted(limits_.reserve / 3);
+  const uint64_t left = limits_.reserve - limits_.reserve / 3;
+  space_.OnChecked({.free_bytes = left, .reserved_bytes = left}, {.replicas = 2});
+  EXPECT_EQ(one_.RoomForEntries(), 0u);
+  EXPECT_GT(other_.RoomForEntries(), 0u);
+}
+
 TEST_F(DiskSpaceTest, TombstonesUnderAViewStopDeletesUntilItEnds) {
   LeaveOnlyTheReserve();
   one_.OnApplied(8 * kMiB, 8 * kMiB, 1000 * kMiB);
