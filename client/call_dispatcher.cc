@@ -36,7 +36,7 @@ void CallDispatcher::Enqueue(PendingCall& call) {
   state_.timers.Schedule(call, call.call.deadline);
   if (now >= call.call.deadline) {
     call.stage = PendingCall::Stage::kWaiting;
-    if (!HasEndedMany()) FinishTimedOut(call);
+    if (!ShouldDeferTimeouts()) FinishTimedOut(call);
     return;
   }
   const ShardRoute* route = RouteOf(call);

@@ -45,7 +45,7 @@ class CallDispatcher final : private FanOutRunner::Host {
 
   // Whether further timeouts should wait for a later batch of events. A program may repeat each
   // call that times out, and the core must still get round to sending calls and reading replies.
-  bool HasEndedMany() const { return finished_.size() >= kTimeoutsAtOnce; }
+  bool ShouldDeferTimeouts() const { return finished_.size() >= kTimeoutsAtOnce; }
 
   const std::list<PendingCall>& calls() const { return calls_; }
   bool any_awaits_map() const { return !await_map_.empty(); }

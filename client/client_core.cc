@@ -75,7 +75,7 @@ void ClientCore::OnTimer() {
     } else {
       retrier_.OnDue(static_cast<PendingCall&>(*due), now);
     }
-    if (!dispatcher_.HasEndedMany()) continue;
+    if (!dispatcher_.ShouldDeferTimeouts()) continue;
     // The new calls may need the map.
     if (state_.timers.PopIfDue(state_.map, now)) OnMapDue();
     dispatcher_.RunCallbacks();

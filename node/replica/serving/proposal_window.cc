@@ -19,19 +19,19 @@ double InSeconds(Duration time) { return std::chrono::duration<double>(time).cou
 
 }  // namespace
 
-Duration ProposalWindow::LongestRound(const Conditions& conditions) const {
+Duration ProposalWindow::TargetLatency(const Conditions& conditions) const {
   // A queue that outlasts the callers' timeouts would fail all of them, however short it is.
   const MonoTime now = conditions.now;
   const Duration wanted =
       (std::min(conditions.deadline, now + election_timeout_ * 4 / 5) - now) / 4;
-  // A shorter one would leave distant or slow disks idle. A round may first wait for another sync.
+  // A shorter one would leave distant or slow disks idle. An entry may wait for an earlier sync.
   const Duration needed = 2 * conditions.round_trip +
                           3 * std::clamp<Duration>(conditions.sync_time, 0s, election_timeout_);
   return std::max(wanted, needed);
 }
 
 uint64_t ProposalWindow::Room(const Conditions& conditions) const {
-  const double seconds = InSeconds(LongestRound(conditions));
+  const double seconds = InSeconds(TargetLatency(conditions));
   const auto room = [seconds](double rate, uint64_t used) {
     return Beyond(kWindowBytesLeast + static_cast<uint64_t>(rate * seconds), used);
   };
@@ -50,7 +50,7 @@ void ProposalWindow::OnProposed(LogIndex index, uint64_t bytes, const Conditions
       {.index = index,
        .bytes = bytes,
        .proposed_at = now,
-       .longest_round = LongestRound(conditions),
+       .target_latency = TargetLatency(conditions),
        .of_shard = {bytes_in_flight_, busy_since},
        .of_log = {std::max(conditions.log.queued_bytes + bytes, bytes_in_flight_),
                   std::min(conditions.log.writing_since.value_or(now), busy_since)}});
@@ -62,19 +62,19 @@ void ProposalWindow::OnApplied(LogIndex upto, MonoTime now) {
   for (; !in_flight_.empty() && in_flight_.front().index <= upto; in_flight_.pop_front()) {
     last = in_flight_.front();
     bytes_in_flight_ -= last->bytes;
-    slowest_round_.Add(now - last->proposed_at, now);
+    highest_latency_.Add(now - last->proposed_at, now);
   }
   if (last.has_value()) Measure(*last, now);
 }
 
 void ProposalWindow::Measure(const Entry& entry, MonoTime now) {
   applied_at_ = now;
-  const Duration round = now - entry.proposed_at;
-  // A round that ends in time may have had little to carry, so it cannot lower a rate.
+  const Duration latency = now - entry.proposed_at;
+  // A low latency may only mean a light load, so it cannot lower a rate.
   const auto update = [&](double& rate, const Backlog& backlog) {
     const double measured = static_cast<double>(backlog.bytes) /
                             InSeconds(std::max<Duration>(now - backlog.since, 1us));
-    rate = round > entry.longest_round ? measured : std::max(rate, measured);
+    rate = latency > entry.target_latency ? measured : std::max(rate, measured);
   };
   update(shard_rate_, entry.of_shard);
   update(log_rate_, entry.of_log);

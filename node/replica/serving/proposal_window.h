@@ -16,14 +16,14 @@
 
 namespace flotilla::node {
 
-// A round is the time from an entry's proposal until it is applied.
+// An entry's latency is the time from its proposal until it is applied.
 class ProposalWindow {
  public:
   struct Conditions {
     MonoTime now{};
     MonoTime deadline = MonoTime::max();  // of a write that has just arrived
     storage::LogStatus log{};             // which all shards of the node share
-    // What a round needs without any queue.
+    // What an entry needs without any queue.
     Duration sync_time{0};
     Duration round_trip{0};
   };
@@ -35,7 +35,7 @@ class ProposalWindow {
   // Whether entries are being applied, so that a full window means load and not a lost majority.
   bool IsMoving(MonoTime now) const { return now - applied_at_ <= election_timeout_; }
   // A write whose deadline is before this time is unlikely to be answered in time.
-  MonoTime LateBefore(MonoTime now) const { return now + 2 * slowest_round_.At(now); }
+  MonoTime LateBefore(MonoTime now) const { return now + 2 * highest_latency_.At(now); }
 
   void OnProposed(LogIndex index, uint64_t bytes, const Conditions& conditions);
   void OnApplied(LogIndex upto, MonoTime now);
@@ -52,12 +52,12 @@ class ProposalWindow {
     LogIndex index;
     uint64_t bytes;
     MonoTime proposed_at;
-    Duration longest_round;
+    Duration target_latency;
     Backlog of_shard;
     Backlog of_log;
   };
 
-  Duration LongestRound(const Conditions& conditions) const;
+  Duration TargetLatency(const Conditions& conditions) const;
   void Measure(const Entry& entry, MonoTime now);
 
   const Duration election_timeout_;
@@ -67,7 +67,7 @@ class ProposalWindow {
   double shard_rate_ = 0;
   double log_rate_ = 0;
   MonoTime applied_at_;
-  RecentMaximum slowest_round_;
+  RecentMaximum highest_latency_;
 };
 
 }  // namespace flotilla::node

@@ -15,7 +15,7 @@ namespace {
 
 WritePriority PriorityOf(const RequestContext& context, kv::Handling handling) {
   if (handling.maintains_lease) return WritePriority::kLease;
-  // Other writes wait for a new session or lease, and those name their user.
+  // The commands that name their user open a session or grant a lease, on which other writes wait.
   const bool is_plain = context.principal != kNodePrincipal && !handling.passes_overload &&
                         !handling.names_user && handling.queue == kv::LeaderQueue::kNone;
   return is_plain ? WritePriority::kPlain : WritePriority::kOrdered;
@@ -246,7 +246,7 @@ void ReplicaRequests::ArmDeadlineTimer() {
     if (other.has_value()) earliest = std::min(earliest.value_or(*other), *other);
   }
   if (!earliest.has_value()) return;
-  earliest = std::max(*earliest, next_expiry_at_);
+  earliest = std::max(*earliest, no_expiry_before_);
   if (deadline_armed_for_.has_value() && *deadline_armed_for_ <= *earliest) return;
   context_.env.executor.Cancel(deadline_timer_);
   deadline_armed_for_ = earliest;
@@ -256,9 +256,9 @@ void ReplicaRequests::ArmDeadlineTimer() {
 
 void ReplicaRequests::OnDeadline() {
   deadline_armed_for_.reset();
-  // Each pass looks at all writes, and under overload a deadline ends every moment.
+  // Expiry scans all waiting writes, so the pause before the next scan grows with their number.
   const size_t waiting = writes_.size() + txns_.waiters().size();
-  next_expiry_at_ = shared_.Now() + std::chrono::microseconds(waiting);
+  no_expiry_before_ = shared_.Now() + std::chrono::microseconds(waiting);
   // After a timeout a client looks for another leader, which would only add forwarding to the load.
   const Error unproposed = writes_.IsOverloaded()
                                ? Overloaded("the shard is behind with other writes")

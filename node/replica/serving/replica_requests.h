@@ -88,7 +88,7 @@ class ReplicaRequests {
   // The timer is pending while `deadline_armed_for_` has a value.
   TimerId deadline_timer_ = 0;
   std::optional<MonoTime> deadline_armed_for_;
-  MonoTime next_expiry_at_ = MonoTime::min();  // at the earliest
+  MonoTime no_expiry_before_ = MonoTime::min();
 };
 
 }  // namespace flotilla::node
