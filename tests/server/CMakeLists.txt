@@ -26,6 +26,7 @@ flotilla_test(server
     process/recent_events_test.cc
     core/redis_connection_test.cc
     core/redis_fixture.h
+    core/redis_overload_test.cc
     core/redis_pipeline_test.cc
     core/reply_codec_test.cc
     core/request_codec_test.cc

@@ -16,6 +16,10 @@ namespace {
 constexpr std::array<Duration, 4> kAttemptLimits = {
     std::chrono::seconds(1), std::chrono::seconds(2), std::chrono::seconds(8),
     std::chrono::seconds(32)};
+// A client whose timeout ends together with an attempt has hung up this much later.
+constexpr Duration kTimeToHangUp = std::chrono::milliseconds(100);
+// A client that hangs up sooner has not waited for its reply at all.
+constexpr Duration kShortestTimeout = std::chrono::milliseconds(50);
 
 size_t CommandsIn(const kv::Operation& operation) {
   const auto* call = std::get_if<kv::redis::Call>(&operation);
@@ -38,6 +42,8 @@ void ShardCaller::Write(Caller caller, sharding::Slot slot, kv::Operation operat
   write->command = kv::Command{.keyspace = caller.keyspace, .operation = std::move(operation)};
   write->done = std::move(done);
   const MonoTime now = gateway_.clock().Now();
+  write->hung_up_at = caller.hung_up_at;
+  write->began_at = now;
   write->attempts = BeginAttempts(std::move(caller), now);
   JoinSession(std::move(write), now);
 }
@@ -94,6 +100,25 @@ void ShardCaller::Open(std::shared_ptr<SessionPool::Session> session, ShardId sh
          Opening{std::move(session), overdue});
 }
 
+// Redis clients do not tell their timeouts. But an overloaded shard must know them, or it would
+// serve each write just after its caller has given up. So they are inferred (decision 60).
+MonoTime ShardCaller::DeadlineOfAttempt(const WriteCall& write, MonoTime now) const {
+  const Attempts& attempts = write.attempts;
+  const MonoTime deadline =
+      std::min(attempts.deadline,
+               now + kAttemptLimits[std::min(attempts.timed_out, kAttemptLimits.size() - 1)]);
+  const MonoTime likely_end = write.began_at + patience_.At(now);
+  const bool may_give_up = write.hung_up_at != nullptr && likely_end > now;
+  return may_give_up ? std::min(deadline, likely_end) : deadline;
+}
+
+bool ShardCaller::NoteHangUp(const WriteCall& write) {
+  if (write.hung_up_at == nullptr || !write.hung_up_at->has_value()) return false;
+  const Duration waited = **write.hung_up_at - write.began_at;
+  if (waited >= kShortestTimeout) patience_.Add(waited, gateway_.clock().Now());
+  return true;
+}
+
 void ShardCaller::Send(std::unique_ptr<WriteCall> write) {
   const Attempts& attempts = write->attempts;
   const SharedBytes* const sent = std::get_if<SharedBytes>(&write->command);
@@ -103,9 +128,10 @@ void ShardCaller::Send(std::unique_ptr<WriteCall> write) {
   if (!command.ok()) return RetryOrFail(std::move(write), node::InvalidRequest(command.status()));
   if (write->ticket.session != nullptr) command->identity = SessionPool::IdentityOf(write->ticket);
   if (attempts.policy->broken.no_sessions) command->identity.session.reset();
-  const MonoTime limit = gateway_.clock().Now() +
-                         kAttemptLimits[std::min(attempts.timed_out, kAttemptLimits.size() - 1)];
-  node::WriteRequest request{.context = {.deadline = std::min(attempts.deadline, limit)},
+  const MonoTime now = gateway_.clock().Now();
+  const MonoTime deadline = DeadlineOfAttempt(*write, now);
+  write->half_time = now + (deadline - now) / 2;
+  node::WriteRequest request{.context = {.deadline = deadline},
                              .command = MakeBytes(kv::EncodeCommand(*command))};
   write->command = request.command;
   ClientOperation operation{.request = std::move(request),
@@ -155,6 +181,7 @@ void ShardCaller::OnReply(const Opening& opening, ClientAnswer& answer) {
 void ShardCaller::OnReply(std::unique_ptr<WriteCall> write, ClientAnswer& answer) {
   auto& reply = std::get<node::WriteReply>(answer.reply);
   if (reply.error.ok()) {
+    NoteHangUp(*write);
     SessionPool::Release(write->ticket);
     return write->done(std::move(reply));
   }
@@ -171,18 +198,30 @@ void ShardCaller::OnReply(std::unique_ptr<WriteCall> write, ClientAnswer& answer
 
 // Only a write that may have been applied keeps its session and sequence number.
 void ShardCaller::RetryOrFail(std::unique_ptr<WriteCall> write, node::Error error) {
-  const std::optional<MonoTime> next = NextAttempt(write->attempts, error, write->may_be_applied);
-  if (!write->may_be_applied || !next.has_value()) SessionPool::Release(write->ticket);
-  if (!next.has_value()) {
-    error.outcome = write->may_be_applied ? node::Outcome::kUnknown : node::Outcome::kNotApplied;
-    return gateway_.executor().Post(
-        [write = std::move(write), error = std::move(error)] { write->done({.error = error}); });
+  const MonoTime half_time = std::exchange(write->half_time, MonoTime::max());
+  const bool has_expired =
+      error.reason == node::Reason::kOverloaded && gateway_.clock().Now() >= half_time;
+  if (has_expired) {
+    // Each attempt begins at the end of the queue, so short ones alone would starve some writes.
+    ++write->attempts.timed_out;
+    error.retry_after = std::max(error.retry_after, kTimeToHangUp);
   }
-  gateway_.executor().PostAt(*next,
-                             [self = shared_from_this(), write = std::move(write)]() mutable {
-                               if (write->may_be_applied) return self->Send(std::move(write));
-                               self->JoinSession(std::move(write), self->gateway_.clock().Now());
-                             });
+  const std::optional<MonoTime> next = NextAttempt(write->attempts, error, write->may_be_applied);
+  if (!next.has_value()) return Fail(std::move(write), std::move(error));
+  if (!write->may_be_applied) SessionPool::Release(write->ticket);
+  gateway_.executor().PostAt(*next, [this, self = shared_from_this(), write = std::move(write),
+                                     error = std::move(error), has_expired]() mutable {
+    if (NoteHangUp(*write) && has_expired) return Fail(std::move(write), std::move(error));
+    write->may_be_applied ? Send(std::move(write))
+                          : JoinSession(std::move(write), gateway_.clock().Now());
+  });
+}
+
+void ShardCaller::Fail(std::unique_ptr<WriteCall> write, node::Error error) {
+  SessionPool::Release(write->ticket);
+  error.outcome = write->may_be_applied ? node::Outcome::kUnknown : node::Outcome::kNotApplied;
+  gateway_.executor().Post(
+      [write = std::move(write), error = std::move(error)] { write->done({.error = error}); });
 }
 
 void ShardCaller::OnReply(std::unique_ptr<ReadCall> read, ClientAnswer& answer) {

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "absl/container/flat_hash_map.h"
+#include "base/recent_maximum.h"
 #include "kv/command.h"
 #include "node/api/retry_policy.h"
 #include "server/core/gateway/gateway.h"
@@ -51,6 +52,9 @@ struct Caller {
   size_t shared_by = 1;
   MonoTime deadline = MonoTime::max();
   uint32_t keyspace = 0;  // of the command or the read
+  // Gets a value when the caller hangs up. A write then ends once it has waited in vain at an
+  // overloaded shard. Null: the write must go on.
+  const std::optional<MonoTime>* hung_up_at = nullptr;
 };
 
 // A process has one, for all ports. It lives on the node's executor, in a shared_ptr.
@@ -85,6 +89,10 @@ class ShardCaller final : public AnswerSink, public std::enable_shared_from_this
     bool only_reads = false;
     node::WriteDone done;
     Attempts attempts;
+    const std::optional<MonoTime>* hung_up_at = nullptr;
+    MonoTime began_at;
+    // An overloaded shard that refuses the attempt after this time has let it expire in its queue.
+    MonoTime half_time = MonoTime::max();
     SessionPool::Ticket ticket;
     bool may_be_applied = false;
   };
@@ -111,7 +119,11 @@ class ShardCaller final : public AnswerSink, public std::enable_shared_from_this
   void OnReply(const Opening& opening, ClientAnswer& answer);
   void OnReply(std::unique_ptr<WriteCall> write, ClientAnswer& answer);
   void OnReply(std::unique_ptr<ReadCall> read, ClientAnswer& answer);
+  MonoTime DeadlineOfAttempt(const WriteCall& write, MonoTime now) const;
+  // Returns whether the write's caller has hung up, and if so records how long it has waited.
+  bool NoteHangUp(const WriteCall& write);
   void RetryOrFail(std::unique_ptr<WriteCall> write, node::Error error);
+  void Fail(std::unique_ptr<WriteCall> write, node::Error error);
   // Returns the time of the next attempt, or nullopt if the error is final.
   std::optional<MonoTime> NextAttempt(Attempts& attempts, const node::Error& error,
                                       bool may_be_applied);
@@ -119,6 +131,8 @@ class ShardCaller final : public AnswerSink, public std::enable_shared_from_this
   Gateway& gateway_;
   ShardRanges ranges_;
   SessionPool sessions_;
+  // How long the callers have waited who lately hung up during a write.
+  RecentMaximum patience_;
   absl::flat_hash_map<uint64_t, Sent> sent_;  // by operation id
   uint64_t last_id_ = 0;
   std::vector<ClientOperation> unsubmitted_;

@@ -88,7 +88,7 @@ void BlockedClients::Begin(Client& client, const Words& words, ReplyTo done) {
   if (refusal.has_value()) return done(*std::move(refusal));
   Waiter& waiter = *(waiters_[client.id] = std::make_unique<Waiter>(
                          Waiter{client, std::move(command), std::move(done), ++arrivals_}));
-  if (client.has_hung_up) return Finish(waiter, "");
+  if (client.hung_up_at.has_value()) return Finish(waiter, "");
   for (const std::string& key : waiter.command.keys()) {
     const kv::KeyDigest digest = kv::KeyDigest::Of(client.database, key);
     auto& [id, queue] =
@@ -194,7 +194,7 @@ void BlockedClients::OnPopped(Waiter& waiter, size_t key, Reply reply) {
     return waiter.is_blocked || !waiter.replies.empty() ? TryNextKey(waiter) : Check(waiter);
   }
   std::optional<Words> push;
-  if (waiter.client.has_hung_up) push = waiter.command.PushBack(reply);
+  if (waiter.client.hung_up_at.has_value()) push = waiter.command.PushBack(reply);
   if (!push.has_value()) return Finish(waiter, std::move(reply));
   RunWrite(waiter.client, *std::move(push),
            lifetime_.Guard([this, &waiter](const Reply&) { Finish(waiter, ""); }));

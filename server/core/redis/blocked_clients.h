@@ -37,7 +37,7 @@ class BlockedClients final : private WriteFeeds::Listener {
   void Begin(Client& client, const Words& words, absl::AnyInvocable<void(Reply)> done);
   // Ends the client's wait with `reply`, unless a call that is under way brings another.
   void Release(const Client& client, const Reply& reply);
-  // Call it after setting Client::has_hung_up.
+  // Call it after setting Client::hung_up_at.
   void OnHangUp(const Client& client) { Release(client, ""); }
   // Releases all clients, and lets no more wait.
   void Stop();

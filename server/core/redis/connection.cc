@@ -151,7 +151,9 @@ std::optional<Reply> RedisConnection::Tick(bool awaits_handshake) {
 }
 
 void RedisConnection::OnHangUp() {
-  if (!std::exchange(client_.has_hung_up, true)) client_.service.blocked.OnHangUp(client_);
+  if (client_.hung_up_at.has_value()) return;
+  client_.hung_up_at = client_.service.gateway.clock().Now();
+  client_.service.blocked.OnHangUp(client_);
 }
 
 void RedisConnection::Abort() {

@@ -102,7 +102,7 @@ class Execution : public std::enable_shared_from_this<Execution> {
     if (!valid.ok()) return Fail(node::InvalidRequest(valid));
     const sharding::Slot slot = kv::SlotOf(command).value();
     client_.service.shards->Write(
-        client_.AsCaller(), slot, std::move(command.operation),
+        client_.AsSoleCaller(), slot, std::move(command.operation),
         [self = shared_from_this()](node::WriteReply reply) { self->OnWritten(std::move(reply)); });
   }
 

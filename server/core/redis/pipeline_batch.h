@@ -64,7 +64,7 @@ class PipelineBatch {
     Reply no_space;
   };
 
-  Caller caller() const { return client_.AsCaller(admission_); }
+  Caller caller() const { return client_.AsSoleCaller(admission_); }
   bool HasRoomFor(const Words& words) const;
   const kv::redis::Command& NextCommandOf(const Group& group) const;
   Words& WordsOf(const Group& group, size_t member);

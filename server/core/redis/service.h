@@ -131,6 +131,12 @@ struct Client {
     return {
         .policy = service.policy, .auth = *auth, .joint = std::move(joint), .keyspace = database};
   }
+  // For a write that only this client waits for. The client must outlive the call.
+  Caller AsSoleCaller(std::shared_ptr<JointAdmission> joint = nullptr) const {
+    Caller caller = AsCaller(std::move(joint));
+    caller.hung_up_at = &hung_up_at;
+    return caller;
+  }
   bool RedirectsByDefault() const { return on_cluster_port || service.options.redirect; }
   // Whether commands on all keys include the range. A client that follows MOVED asks every master.
   bool Covers(const ShardRange& range) const {
@@ -155,8 +161,9 @@ struct Client {
   bool redirect = RedirectsByDefault();
   node::ReadLevel read_level = node::ReadLevel::kLinearizable;
   bool quits = false;
-  bool has_hung_up = false;  // it sends no more, and may never read another reply
-  uint32_t database = 0;     // or kNoDatabase
+  // From then on it sends no more, and may never read another reply.
+  std::optional<MonoTime> hung_up_at{};
+  uint32_t database = 0;  // or kNoDatabase
   std::optional<Transaction> transaction;
   std::vector<kv::redis::WatchedKey> watched;
   uint32_t watched_database = 0;
