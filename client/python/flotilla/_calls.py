@@ -167,7 +167,8 @@ class Retries:
         # A node that times out may be cut off from the others.
         if is_renewed or isinstance(error, Unavailable) and error.reason != "LEADERSHIP_LOST":
             self.leave_node()
-        if error.reason == "DEADLINE_EXCEEDED" and self.connection:
+        # Short attempts might all expire in the queue of an overloaded shard.
+        if error.reason in ("DEADLINE_EXCEEDED", "OVERLOADED") and self.connection:
             self.patience = min(1.5 * self.patience, _PATIENCE_SECONDS_MAX)
         return is_renewed or is_transient(error)
 
@@ -206,7 +207,12 @@ class _Call:
             if connection and now() - connection.unserved_since > self._retries.patience:
                 self._retries.leave_node()
         is_write = self._key is not None or self._name in _WRITES_OUTSIDE_SESSIONS
-        raise with_outcome(error, self._outcome if is_write else Outcome.NOT_APPLIED)
+        try:
+            raise with_outcome(error, self._outcome if is_write else Outcome.NOT_APPLIED)
+        finally:
+            # The traceback holds this frame. Under overload, such cycles cause long collections.
+            del error
+            self._last_error = None
 
     async def _retry(self) -> Any:
         while True:
@@ -216,7 +222,7 @@ class _Call:
                 async with self._core.room.place(self._deadline):
                     return await self._attempt()
             except FlotillaError as error:
-                self._last_error = error
+                self._last_error = error.with_traceback(None)  # whose frames refer to the error
                 if not self._may_retry(error):
                     raise
             await self._retries.back_off(self._last_error)

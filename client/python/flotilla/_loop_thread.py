@@ -14,8 +14,8 @@ from typing import Any, TypeVar
 
 from ._async_client import AsyncClient
 from ._errors import ClientClosed, InvalidRequest, Outcome
-from ._process import (Finalizer, Process, Signal, announce_thread_end, forked, start_thread,
-                       this_process, unpatched)
+from ._process import (Finalizer, Process, Signal, announce_thread_end, forked, gevent,
+                       start_thread, this_process, unpatched)
 
 T = TypeVar("T")
 
@@ -43,6 +43,14 @@ def _watch_for_exit() -> None:
 
 def _is_exiting() -> bool:
     return _exited_process == this_process() or sys.is_finalizing()
+
+
+def _may_fork_while_waiting() -> bool:
+    """A greenlet or a signal handler may carry a wait into a child process, so the wait must poll.
+
+    Other threads must not. After any pause, hundreds would contend for the GIL and starve the loop.
+    """
+    return bool(gevent()) or threading.get_ident() == threading.main_thread().ident
 
 
 def _new_loop() -> asyncio.AbstractEventLoop:
@@ -120,7 +128,10 @@ class LoopThread:
             work.close()
             is_forked = self._is_inherited() and not self._is_closed
             raise forked() if is_forked else ClientClosed("the client is closed")
-        return task.result()
+        try:
+            return task.result()
+        finally:
+            task = None  # Its exception refers to this frame, which would make a cycle.
 
     def post(self, callback: Callable[[], None]) -> bool:
         if self._is_stopping or self._is_gone():
@@ -200,8 +211,7 @@ class LoopThread:
         if self._is_inline:
             with self._mutex:
                 self._run_until(lambda: done.is_set)
-        # A greenlet or a signal handler may carry the wait into a child process.
-        while not done.is_set and not done.wait(1):
+        while not done.is_set and not done.wait(1 if _may_fork_while_waiting() else None):
             if self._is_inherited():
                 raise forked(Outcome.UNKNOWN)
 

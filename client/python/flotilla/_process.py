@@ -145,8 +145,10 @@ class Signal:
         if self._hub and self._event:
             self._hub.loop.run_callback_threadsafe(self._event.set)
 
-    def wait(self, seconds: float) -> bool:
-        return bool(self._event.wait(seconds) if self._event else self._lock.acquire(True, seconds))
+    def wait(self, seconds: float | None) -> bool:
+        if self._event:
+            return bool(self._event.wait(seconds))
+        return bool(self._lock.acquire(True, -1 if seconds is None else seconds))
 
 
 class Finalizer:

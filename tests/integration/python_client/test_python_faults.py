@@ -68,6 +68,18 @@ def refuse_as_conflict(result: Any) -> None:
                                           outcome=api.error.OUTCOME_NOT_APPLIED))
 
 
+def test_attempts_at_an_overloaded_shard_grow_longer(proxy: Proxy, proxied: Client) -> None:
+    def refuse_twice(result: Any) -> None:
+        if len(proxy.headers("put")) <= 2:
+            result.error.CopyFrom(api.error.Error(code=8, reason=api.error.REASON_OVERLOADED,
+                                                  outcome=api.error.OUTCOME_NOT_APPLIED))
+
+    proxy.change_result = refuse_twice
+    proxied.put("k", "v")
+    first, second, third = (header.timeout_ms for header in proxy.headers("put"))
+    assert first < second < third
+
+
 def test_a_conflict_does_not_explain_a_later_attempt(proxy: Proxy, proxied: Client) -> None:
     proxy.change_result = refuse_as_conflict
     proxy.is_delivered = lambda _: len(proxy.headers("txn")) < 2
