@@ -2,6 +2,7 @@
 
 #include "cli/commands/cluster_commands.h"
 #include "flotilla/upgrade.h"
+#include "kv/cluster_version.h"
 
 namespace flotilla::cli {
 
@@ -29,6 +30,12 @@ ExitCode ConcludeUpgrade(std::ostream& err, const VersionReport& report) {
       report.nodes, [](const NodeVersions& node) { return !node.obstacle.empty(); });
   err << "The cluster is at version " << report.cluster_version;
   if (report.cluster_version == report.supported_version) {
+    // The nodes that did not answer may run the new release, and then the upgrade is unfinished.
+    if (is_blocked && report.supported_version < kv::kNewestClusterVersion) {
+      err << ". The node that answered runs an older release, and could not check all other nodes."
+             " Fix the problems listed above, and try again.\n";
+      return kExitNotFound;
+    }
     err << ", the newest."
         << (is_blocked ? " A blocked node will switch to it once its problem is fixed.\n" : "\n");
     return kExitOk;

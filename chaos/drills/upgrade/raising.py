@@ -1,6 +1,7 @@
 """What holds before and after the cluster version rises."""
 
 import json
+import subprocess
 
 from chaos.clusters import addresses, processes
 from chaos.clusters.node import loopback_node
@@ -11,6 +12,16 @@ from chaos.drills.upgrade.release import NEWEST_VERSION
 
 COMMAND = "flotilla cluster upgrade"
 IN_THE_WAY = 3
+
+
+def ask_all_nodes(fleet: Fleet, *flags: str) -> subprocess.CompletedProcess[str]:
+    """Runs the command until it has heard from every node, which a busy machine can prevent."""
+    def attempt() -> subprocess.CompletedProcess[str] | None:
+        done = fleet.attempt("cluster", "upgrade", *flags)
+        return None if "it does not answer" in done.stdout + done.stderr else done
+
+    done: subprocess.CompletedProcess[str] = processes.wait_until(attempt, "all nodes answer")
+    return done
 
 
 def try_requests_of_version_2(fleet: Fleet, number: int) -> list[str]:
@@ -57,17 +68,23 @@ def require_no_newer_version_offered(fleet: Fleet) -> None:
     if fleet.released.version == 1:
         require_older_nodes_in_the_way(fleet)
     else:
-        done = fleet.attempt("cluster", "upgrade")
+        done = ask_all_nodes(fleet)
         require(f"version {fleet.released.version}, the newest" in done.stderr, done)
+        # The node that is down might run this build.
+        fleet.kill(4)
+        done = fleet.attempt("cluster", "upgrade")
+        require(done.returncode == IN_THE_WAY and "older release" in done.stderr, done)
+        fleet.start_build(4, new=False)
+        fleet.wait_healthy()
 
 
 def require_older_nodes_in_the_way(fleet: Fleet) -> None:
-    check = fleet.attempt("cluster", "upgrade", "--check", "--json")
+    check = ask_all_nodes(fleet, "--check", "--json")
     blocking = {row["node"] for row in map(json.loads, check.stdout.splitlines())
                 if row["obstacle"]}
     older = fleet.nodes.keys() - fleet.upgraded if fleet.upgraded else set()
     require(check.returncode == IN_THE_WAY and blocking == older, check)
-    raising = fleet.attempt("cluster", "upgrade")
+    raising = ask_all_nodes(fleet)
     require(raising.returncode == IN_THE_WAY and "older release" in raising.stderr, raising)
 
 
@@ -80,11 +97,11 @@ def require_gauges(fleet: Fleet, version: int) -> None:
 
 
 def raise_version(fleet: Fleet) -> None:
-    fleet.run("cluster", "upgrade", "--check")
+    ask_all_nodes(fleet, "--check").check_returncode()
     require_gauges(fleet, fleet.released.version)
-    fleet.run("cluster", "upgrade")
+    ask_all_nodes(fleet).check_returncode()
     require_gauges(fleet, NEWEST_VERSION)
-    fleet.run("cluster", "upgrade")
+    ask_all_nodes(fleet).check_returncode()
     complaints = try_requests_of_version_2(fleet, 3)
     require(not complaints, complaints)
     # The counts also show that the refused attempts had no effect.
