@@ -122,6 +122,9 @@ class _PlainTurn(_Turn):
         self._lease = granted.value
         self._workload.unrevoked[self._holder] = self._call(
             "lease-settled", lease=self._lease, settled_ms=1000 * Lock.rest_seconds)
+        # On a slow machine, few leases outlast the wait for the lock.
+        if self._random.random() < 0.3:
+            yield self._call("renew", lease=self._lease)
         # It does not renew meanwhile, so some leases end while their holders wait.
         for _ in range(_LOCK_TRIES_MAX):
             self._token = (yield self._lock()).value
