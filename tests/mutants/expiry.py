@@ -86,8 +86,8 @@ MUTANTS = [
            "    AppliedRowFields(*state, row_has_txns, codec);\n    state->expiry.clock_ms = 0;\n",
            ("the states of machines", *WRONG)),
     mutant("redis_retry_takes_a_new_number", "A Redis write of unknown outcome runs again.",
-           CALLER, "write->may_be_applied ? Send(std::move(write)) : ",
-           "SessionPool::Release(write->ticket), ", WRONG),
+           CALLER, "write->may_be_applied ? Send(",
+           "(SessionPool::Release(write->ticket), false) ? Send(", WRONG),
     mutant("redis_error_tells_of_the_last_try", "A refused retry hides that a write took effect.",
            CALLER, "write->may_be_applied |= ", "write->may_be_applied = ", WRONG),
 ]
