@@ -4,7 +4,7 @@ from mutants import mutant
 
 WINDOW = "node/replica/serving/proposal_window.cc"
 WRITES = "node/replica/serving/replica_writes.cc"
-COLLAPSE = ("under overload", "writes are open", "the queues last", "a lease is lost")
+COLLAPSE = ("under overload", "writes are open", "the queues last", "a lease is lost", "of a burst")
 
 MUTANTS = [
     mutant("log_queue_is_unlimited", "A leader proposes all writes that wait.", WRITES,

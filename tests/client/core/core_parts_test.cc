@@ -6,6 +6,7 @@
 
 #include "base/backoff.h"
 #include "base/random.h"
+#include "client/calls/call_backlog.h"
 #include "client/calls/deadline_wheel.h"
 #include "client/calls/operation.h"
 #include "client/calls/server_error.h"
@@ -238,6 +239,24 @@ TEST(RouteTable, TakesNoMapOfAnotherCluster) {
   EXPECT_EQ(routes.Find(ShardId(1))->leader_endpoint, "a");
   EXPECT_TRUE(routes.Update({{Route(1, 0, 99, 5, "b")}, {}, ClusterId(7)}));
   EXPECT_EQ(routes.Find(ShardId(1))->leader_endpoint, "b");
+}
+
+TEST(CallBacklog, PutsLateCallsLastOnlyWhileItIsCongested) {
+  std::vector<PendingCall> calls(4);
+  CallBacklog backlog;
+  for (int i = 0; i < 4; ++i) {
+    calls[i].call.deadline = kStart + seconds(i);
+    backlog.PushBack(calls[i]);
+  }
+  const MonoTime late_before = kStart + seconds(2);
+  EXPECT_EQ(backlog.Next(late_before), calls.data());
+  backlog.MarkCongested();
+  CallQueue sent;
+  for (const int expected : {2, 3, 1, 0}) {
+    ASSERT_EQ(backlog.Next(late_before), &calls[expected]);
+    sent.PushBack(calls[expected]);
+  }
+  EXPECT_TRUE(backlog.empty());
 }
 
 TEST(RouteTable, OfOverlappingClaimsTheNewerHolds) {
