@@ -52,8 +52,8 @@ struct Caller {
   size_t shared_by = 1;
   MonoTime deadline = MonoTime::max();
   uint32_t keyspace = 0;  // of the command or the read
-  // Gets a value when the caller hangs up. A write then ends once it has waited in vain at an
-  // overloaded shard. Null: the write must go on.
+  // Gets a value when the caller hangs up. After that, a write that expires in the queue of an
+  // overloaded shard is not retried. Null if the write must be retried even then.
   const std::optional<MonoTime>* hung_up_at = nullptr;
 };
 
@@ -131,7 +131,7 @@ class ShardCaller final : public AnswerSink, public std::enable_shared_from_this
   Gateway& gateway_;
   ShardRanges ranges_;
   SessionPool sessions_;
-  // How long the callers have waited who lately hung up during a write.
+  // The longest time that a recent caller waited for a write before it hung up.
   RecentMaximum patience_;
   absl::flat_hash_map<uint64_t, Sent> sent_;  // by operation id
   uint64_t last_id_ = 0;
