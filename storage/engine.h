@@ -187,6 +187,8 @@ class Engine : public StateReader {
   // Starts to make all earlier writes durable; the durable listener reports when they are. Does
   // nothing if they are already. It may wait for compaction and fail as Write does.
   virtual absl::Status Flush() = 0;
+  // Whether Flush would wait for an earlier flush, and all writes with it. Thread-safe.
+  virtual bool IsFlushing() const { return false; }
 
   // The listener runs whenever the durable point advances, on any thread and possibly inside Write.
   // Set it before the first Write. A later call replaces it.

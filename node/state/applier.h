@@ -106,6 +106,7 @@ class Applier {
   // The state as it was opened. Valid only until the next Apply.
   const kv::AppliedState& state() const { return holder_->machine->applied(); }
   storage::DurablePoint durable() const { return holder_->engine->Durable(); }
+  bool IsFlushing() const { return holder_->engine->IsFlushing(); }
   bool SkipsManyRows() const { return holder_->engine->SkipsManyRows(); }
   // Returns a getter for the current engine, which yields null once the applier is gone. Call the
   // getter on the executor. A weak_ptr would be unsafe: it could revive a state that is being

@@ -210,6 +210,15 @@ absl::Status LevelDBEngine::Flush() {
   return is_flush_deferred_ ? absl::OkStatus() : BeginFlush(*open);
 }
 
+bool LevelDBEngine::IsFlushing() const {
+  // The lock is held while the database is reopened.
+  if (!database_mu_.TryLock()) return false;
+  const bool is_flushing = database_.ok() && (*database_)->env->durability().flushing() &&
+                           (*database_)->env->CheckWritable().ok();
+  database_mu_.Unlock();
+  return is_flushing;
+}
+
 absl::Status LevelDBEngine::BeginFlush(LevelDBDatabase& open) {
   absl::Status begun = WriteNow(open, nullptr);
   if (!begun.ok()) opener_.world.compaction_room.Release(dir_);

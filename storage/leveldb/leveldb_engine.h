@@ -59,6 +59,7 @@ class LevelDBEngine : public Engine {
   void ScanMemory(size_t& bytes, absl::FunctionRef<void(const StateReader&)> scan) override;
   absl::StatusOr<std::unique_ptr<StateReader>> OpenView() const override;
   absl::Status Flush() override;
+  bool IsFlushing() const override;
   void SetDurableListener(absl::AnyInvocable<void(DurablePoint)> listener) override;
   DurablePoint Durable() const override;
   absl::StatusOr<std::string> Checkpoint(const std::string& dir) override;

@@ -64,6 +64,7 @@ bool LogTrimmer::OnDurable(storage::DurablePoint point) {
   }
   durable_ = std::move(point);
   flush_failed_ = false;
+  awaits_flush_since_.reset();
   space_.OnTablesChanged();
   MaybeCompact();
   ReleaseBacklog();
@@ -183,14 +184,23 @@ void LogTrimmer::RequestFlush() {
   }));
 }
 
-// Flushes run one at a time: a second one would wait for the first, and applying with it. A late
-// flush is requested again all the same, because the engine reports a failure only then.
+// A late flush is requested again, because the engine reports a failure only then.
 bool LogTrimmer::EnsureFlushed(LogIndex upto) {
   FLOTILLA_LIMIT(Duration, kAskAgain, 1s, 100ms);
   if (durable_.index >= upto) return true;
   if (shared_.phase.is_installing()) return false;  // the engine is being replaced
-  if (!IsFlushing() || shared_.Now() >= flush_requested_time_ + kAskAgain) RequestFlush();
+  const bool is_due = !IsFlushing() || shared_.Now() >= flush_requested_time_ + kAskAgain;
+  if (is_due && !AwaitsEarlierFlush()) RequestFlush();
   return false;
+}
+
+// A second flush would wait for the first, and applying with it. But the first one never ends if a
+// compaction has found damage, which only another request reveals.
+bool LogTrimmer::AwaitsEarlierFlush() {
+  FLOTILLA_LIMIT(Duration, kLongestFlush, 20s, 100ms);
+  if (!shared_.applier.has_state() || !shared_.applier.IsFlushing()) return false;
+  if (!awaits_flush_since_.has_value()) awaits_flush_since_ = shared_.Now();
+  return shared_.Now() < *awaits_flush_since_ + kLongestFlush;
 }
 
 LogIndex LogTrimmer::SpareableByPeers() const {

@@ -63,6 +63,7 @@ class LogTrimmer {
 
  private:
   void MaybeFlush();
+  bool AwaitsEarlierFlush();
   // An upper estimate, which includes a flush that is under way.
   uint64_t UnflushedBytes() const;
   void ReleaseBacklog();
@@ -98,6 +99,7 @@ class LogTrimmer {
   // The last requested flush makes at least this entry durable.
   LogIndex flush_requested_at_;
   MonoTime flush_requested_time_;
+  std::optional<MonoTime> awaits_flush_since_;
   // A failed flush was logged, and the engine has yet to report a successful one.
   bool flush_failed_ = false;
 

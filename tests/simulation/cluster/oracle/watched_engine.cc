@@ -158,6 +158,7 @@ class WatchedEngine : public storage::Engine {
   std::optional<std::string> ReclaimSpace(const std::string& from) override {
     return engine_->ReclaimSpace(from);
   }
+  bool IsFlushing() const override { return engine_->IsFlushing(); }
   bool SkipsManyRows() const override { return engine_->SkipsManyRows(); }
   void CompactSkippedRows() override { engine_->CompactSkippedRows(); }
   storage::EngineStats Stats() const override { return engine_->Stats(); }
