@@ -40,6 +40,7 @@ constexpr ClientSocket::Hints kTlsHints = {
 
 // A closing connection gets two to three seconds.
 constexpr int64_t kTicksToClose = 3;
+constexpr Duration kTimeToReadRest = std::chrono::milliseconds(500);
 
 enum Wake : uint64_t { kSockets, kStop };
 
@@ -157,6 +158,8 @@ void RedisEndpoint::OnReady() {
     Connection& connection = found->second;
     connection.may_read = !connection.has_read_all;
     connection.peer_has_closed |= (events[i].events & (EPOLLRDHUP | EPOLLHUP | EPOLLERR)) != 0;
+    if ((events[i].events & EPOLLHUP) != 0 && !std::exchange(connection.is_broken, true))
+      DropUnlessReadSoon(id);
     Serve(id);
   }
   // A busy port is looked at again without the watcher, behind the work that it has brought.
@@ -238,6 +241,17 @@ void RedisEndpoint::Drop(Connection& connection, std::string_view error) {
     connection.protocol->Abort();
   }
   BeginToClose(connection, error);
+}
+
+// The commands of a client that has gone still run. But its socket can hold megabytes of them.
+void RedisEndpoint::DropUnlessReadSoon(uint64_t id) {
+  executor_.PostAt(service_.gateway.clock().Now() + kTimeToReadRest, [this, id] {
+    const auto found = connections_.find(id);
+    if (found == connections_.end()) return;
+    Connection& connection = found->second;
+    if (connection.protocol == nullptr || connection.has_read_all) return;
+    Drop(connection, "-ERR the client has gone, and the rest of its pipeline has not run\r\n");
+  });
 }
 
 void RedisEndpoint::TickLater() {

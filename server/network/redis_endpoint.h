@@ -45,6 +45,7 @@ class RedisEndpoint {
     bool is_established = false;
     bool may_read = false;
     bool peer_has_closed = false;
+    bool is_broken = false;  // no reply can reach the client any more
     bool has_read_all = false;
     bool has_shut_down = false;
   };
@@ -66,6 +67,7 @@ class RedisEndpoint {
   static void ShutDownOnceEstablished(Connection& connection);
   // Ends the connection at once, and logs why. `error` is a reply.
   void Drop(Connection& connection, std::string_view error);
+  void DropUnlessReadSoon(uint64_t id);
   void TickLater();
   void Tick();
 

@@ -65,7 +65,7 @@ FIXED = {
         kSlowSyncMin kTargetsForTakingTurns kTriesForView kWaitForMoreClocks
         log_segment_reader.kTries log_time_bound.kPeriod reserved_disk.kLittleBytes
         kReleaseTries kRefillStepBytes kDisputeUntilCorrection kSkippedIdsMax kBetweenWarnings
-        kTimeToHangUp kShortestTimeout""",
+        kTimeToHangUp kShortestTimeout kTimeToReadRest""",
     "it only makes a thread sleep, and the simulator has none": """
         leveldb_env.kLongestPause leveldb_env.kStep""",
     "a cost, a weight or a ratio": """
