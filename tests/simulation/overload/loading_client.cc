@@ -17,10 +17,10 @@ constexpr uint64_t kLoadedSlots = 128;
 std::string HashTagOf(uint64_t number) { return "{" + std::to_string(number % kLoadedSlots) + "}"; }
 
 // A simulated disk takes a twelfth of the writes of a slow real one, so the windows shrink alike.
-client::CoreOptions ScaledCoreOptions(NodeIndex nodes) {
+client::CoreOptions ScaledCoreOptions(NodeIndex nodes, size_t max_unanswered) {
   client::CoreOptions options;
   for (NodeIndex node = 0; node < nodes; ++node) options.endpoints.push_back(ClientEndpoint(node));
-  options.link.max_unanswered = 1300;
+  options.link.max_unanswered = max_unanswered;
   options.link.max_batch_operations = 64;
   options.sessions.window = 640;
   return options;
@@ -29,7 +29,7 @@ client::CoreOptions ScaledCoreOptions(NodeIndex nodes) {
 }  // namespace
 
 LoadingClient::LoadingClient(SimWorld& world, SimNetwork& network, RunRecord& record,
-                             NodeIndex self, NodeIndex nodes)
+                             NodeIndex self, NodeIndex nodes, size_t max_unanswered)
     : world_(world), record_(record), machine_(world, network, self, {}) {
   machine_.Start([this] {
     channel_->Silence();
@@ -41,8 +41,9 @@ LoadingClient::LoadingClient(SimWorld& world, SimNetwork& network, RunRecord& re
                                             MachineAt, record);
   Random random = machine_.ProcessRandom();
   for (auto* core : {&core_, &lease_core_}) {
-    *core = std::make_unique<client::ClientCore>(ScaledCoreOptions(nodes), machine_.clock(),
-                                                 machine_.executor(), random.Split(), *channel_);
+    *core = std::make_unique<client::ClientCore>(ScaledCoreOptions(nodes, max_unanswered),
+                                                 machine_.clock(), machine_.executor(),
+                                                 random.Split(), *channel_);
   }
 }
 

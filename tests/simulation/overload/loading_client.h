@@ -28,7 +28,7 @@ class LoadingClient {
 
   // The client runs on machine `self`, and the cluster on the first `nodes`.
   LoadingClient(SimWorld& world, SimNetwork& network, RunRecord& record, NodeIndex self,
-                NodeIndex nodes);
+                NodeIndex nodes, size_t max_unanswered);
 
   // Each of these takes its time in the world, and returns the successes per second.
   double RunCallers(uint64_t callers, Duration time);

@@ -64,8 +64,11 @@ class OverloadWorld {
   SimNetwork network_{world_, nodes_ + 2};
   Duration cpu_per_byte_{0};  // that a leader applies
   ClusterHost host_{world_, network_, record_, options_, Events()};
-  LoadingClient loader_{world_, network_, record_, nodes_, nodes_};
-  LoadingClient bystander_{world_, network_, record_, nodes_ + 1, nodes_};
+  // With a small limit, as in front of a fast cluster, a flood queues in the client.
+  const size_t max_unanswered_ =
+      load_ == Load::kFlood ? world_.Stream("link").Pick<size_t>({1300, 1300, 96}) : 1300;
+  LoadingClient loader_{world_, network_, record_, nodes_, nodes_, max_unanswered_};
+  LoadingClient bystander_{world_, network_, record_, nodes_ + 1, nodes_, max_unanswered_};
   double capacity_ = 0;  // writes per second
 };
 
