@@ -3,19 +3,26 @@
 #ifndef FLOTILLA_TESTS_NODE_FAILING_ENGINE_H_
 #define FLOTILLA_TESTS_NODE_FAILING_ENGINE_H_
 
+#include <functional>
 #include <map>
 #include <memory>
 #include <string>
 #include <utility>
 
+#include "base/executor.h"
 #include "storage/engine.h"
 
 namespace flotilla::node {
 
+// Takes the report of a flush, and passes it on now or later.
+using FlushReporter = std::function<void(Task report)>;
+
 class FailingEngine : public storage::Engine {
  public:
-  FailingEngine(std::unique_ptr<storage::Engine> engine, const absl::Status& error)
-      : engine_(std::move(engine)), error_(error) {}
+  FailingEngine(
+      std::unique_ptr<storage::Engine> engine, const absl::Status& error,
+      FlushReporter reporter = [](Task report) { report(); })
+      : engine_(std::move(engine)), error_(error), reporter_(std::move(reporter)) {}
 
   absl::StatusOr<std::optional<std::string>> Get(std::string_view key) const override {
     return engine_->Get(key);
@@ -45,7 +52,10 @@ class FailingEngine : public storage::Engine {
     return failure_.ok() ? engine_->Flush() : failure_;
   }
   void SetDurableListener(absl::AnyInvocable<void(storage::DurablePoint)> listener) override {
-    engine_->SetDurableListener(std::move(listener));
+    auto shared = std::make_shared<decltype(listener)>(std::move(listener));
+    engine_->SetDurableListener([reporter = reporter_, shared](const storage::DurablePoint& point) {
+      reporter([shared, point] { (*shared)(point); });
+    });
   }
   storage::DurablePoint Durable() const override { return engine_->Durable(); }
   absl::StatusOr<std::string> Checkpoint(const std::string& dir) override {
@@ -67,14 +77,16 @@ class FailingEngine : public storage::Engine {
  private:
   const std::unique_ptr<storage::Engine> engine_;
   const absl::Status& error_;
+  const FlushReporter reporter_;
   absl::Status failure_;
 };
 
 // Opens nothing, either, while `error` is not OK; it outlives the source and its engines.
 class FailingEngineSource : public storage::EngineSource {
  public:
-  FailingEngineSource(std::unique_ptr<storage::EngineSource> engines, const absl::Status& error)
-      : engines_(std::move(engines)), error_(error) {}
+  FailingEngineSource(std::unique_ptr<storage::EngineSource> engines, const absl::Status& error,
+                      FlushReporter reporter)
+      : engines_(std::move(engines)), error_(error), reporter_(std::move(reporter)) {}
 
   absl::StatusOr<std::unique_ptr<storage::Engine>> Open(const std::string& dir,
                                                         std::string_view note,
@@ -83,7 +95,7 @@ class FailingEngineSource : public storage::EngineSource {
     absl::StatusOr<std::unique_ptr<storage::Engine>> engine = engines_->Open(dir, note, create);
     if (!engine.ok()) return engine.status();
     newest_[dir.substr(0, dir.rfind('/'))] = engine->get();
-    return std::make_unique<FailingEngine>(*std::move(engine), error_);
+    return std::make_unique<FailingEngine>(*std::move(engine), error_, reporter_);
   }
   absl::StatusOr<std::unique_ptr<storage::StateReader>> OpenReadOnly(
       const std::string& dir, std::string_view note) override {
@@ -96,6 +108,7 @@ class FailingEngineSource : public storage::EngineSource {
   const std::unique_ptr<storage::EngineSource> engines_;
   std::map<std::string, storage::Engine*> newest_;
   const absl::Status& error_;
+  const FlushReporter reporter_;
 };
 
 }  // namespace flotilla::node

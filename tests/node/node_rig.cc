@@ -65,7 +65,10 @@ absl::Status NodeRig::TryStart(uint64_t id) {
               .executor = &machine.executor(),
               .on_fatal = [this, id](const absl::Status& why) { fatal_[id] = why; }},
           machine.ProcessRandom()),
-      engine_errors_[id]);
+      engine_errors_[id], [this, &machine](Task report) {
+        if (flush_delay_ == Duration(0)) return report();
+        machine.executor().PostAt(machine.clock().Now() + flush_delay_, std::move(report));
+      });
   NodeOptions options;
   options.node = NodeId(id);
   options.data_dir = "/data";

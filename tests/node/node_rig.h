@@ -39,6 +39,8 @@ class NodeRig {
   void SetAuthorizer(uint64_t id, Authorizer& own) { own_authorizers_[id] = &own; }
   // What the machine's engines say (failing_engine.h), until it is set to OK.
   void FailEngines(uint64_t id, absl::Status status) { engine_errors_[id] = std::move(status); }
+  // From now on, all engines report each flush this much later.
+  void DelayFlushes(Duration delay) { flush_delay_ = delay; }
   // Changes rows in a replica's engine without its knowledge, as a bug or bad memory would.
   void WriteBehindNode(uint64_t id, ShardId shard, const storage::WriteBatch& batch);
   // SIGKILL: the page cache stays, peers see their connections break.
@@ -93,6 +95,7 @@ class NodeRig {
   std::map<uint64_t, std::unique_ptr<Process>> processes_;
   std::map<uint64_t, absl::Status> engine_errors_;
   std::map<uint64_t, absl::Status> fatal_;
+  Duration flush_delay_{0};
 };
 
 kv::Command PutCommand(std::string key, std::string value);

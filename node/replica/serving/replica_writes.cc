@@ -43,6 +43,8 @@ void ReplicaWrites::Add(PendingWrite write) {
 void ReplicaWrites::RunCommand(kv::Operation operation, WriteDone done) {
   PendingWrite write;
   write.ends_entry = std::holds_alternative<kv::Reap>(operation);
+  if (is_held_ && std::holds_alternative<kv::SplitShard>(operation))
+    write.priority = WritePriority::kLease;
   write.request.context.deadline = shared_.Now() + kCommandLimit;
   write.request.target = {.shard = shared_.shard, .version = 0, .forwarded = true};
   write.request.command = MakeBytes(kv::EncodeCommand({.operation = std::move(operation)}));
@@ -74,7 +76,7 @@ bool ReplicaWrites::IsBackedUp() const {
 }
 
 bool ReplicaWrites::IsOverloaded() const {
-  return is_window_full_ && shared_.IsLeader() && window_.IsMoving(shared_.Now());
+  return is_window_full_ && !is_held_ && shared_.IsLeader() && window_.IsMoving(shared_.Now());
 }
 
 void ReplicaWrites::OnWriteLimit(const WriteLimit& limit) {
@@ -156,7 +158,7 @@ void ReplicaWrites::ProposeWaiting() {
 std::vector<PendingWrite> ReplicaWrites::TakeBatch(size_t max_bytes,
                                                    const ProposalWindow::Conditions& conditions) {
   WaitingWrites& waiting = writes_.waiting();
-  const uint64_t room = window_.Room(conditions);
+  const uint64_t room = is_held_ ? 0 : window_.Room(conditions);
   is_window_full_ = waiting.bytes() > room;
   if (!is_window_full_) return waiting.TakeOldest(max_bytes);
   // Renewals are small, and one that waits may cost a lock.

@@ -27,6 +27,9 @@ class ReplicaWrites {
   // Queues an internal command, such as a split. It fails unless this replica leads.
   void RunCommand(kv::Operation operation, WriteDone done);
   void ProposeOrForward();
+  // While writes are held, this leader proposes only a split and the writes that maintain leases.
+  void SetHeld(bool is_held) { is_held_ = is_held; }
+  bool is_held() const { return is_held_; }
 
   void Tick();
   // Whether compactions would keep another write waiting for long.
@@ -63,6 +66,7 @@ class ReplicaWrites {
   WriteThrottle throttle_;
   ProposalWindow window_{context_.options.tick * context_.options.raft.election_timeout_ticks};
   bool is_window_full_ = false;  // at the last proposal
+  bool is_held_ = false;
   ShardClock clock_;
   OutageWatch outage_;
 };

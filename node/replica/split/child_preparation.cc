@@ -14,7 +14,7 @@ FLOTILLA_LIMIT(Duration, kKept, 5s, 500ms);
 // Bulk work of others may be in the way of opening a draft for minutes.
 FLOTILLA_LIMIT(Duration, kWaitedFor, 3s, 10ms);
 // An engine does not report a failed flush, so the wait needs a timeout.
-FLOTILLA_LIMIT(Duration, kFlushLimit, 1s, 10ms);
+FLOTILLA_LIMIT(Duration, kFlushLimit, 2s, 10ms);
 
 }  // namespace
 

@@ -24,6 +24,10 @@ FLOTILLA_LIMIT(Duration, kPreparationLimit, 60s, 5s);
 // The leader waits this long for the other members. A late one copies its state at the split, while
 // the majority serves.
 FLOTILLA_LIMIT(Duration, kPreparationOfAllLimit, 1s, 1ms);
+// After a longer round of the preparation, too many new rows may be left to flush at the split.
+FLOTILLA_LIMIT(Duration, kShortRound, 1s, 200ms);
+// A round that holds writes back fails after this time, or after twice that of the round before.
+FLOTILLA_LIMIT(Duration, kHoldLimit, 10s, 1s);
 // A failed copy of the state is tried again after this pause.
 FLOTILLA_LIMIT(Duration, kCopyPause, 1s, 50ms);
 
@@ -63,7 +67,7 @@ void ShardSplitter::Split(const kv::SplitShard& split,
   if (shared_.shard == kv::kMetadataShard) {
     return done(absl::InvalidArgumentError("the metadata shard cannot be split"));
   }
-  if (preparing_split_.has_value()) {
+  if (preparing_split_.has_value() || writes_.is_held()) {
     return done(absl::UnavailableError("the shard is being split already"));
   }
   const sharding::ShardDescriptor& own = shared_.applied.descriptor;
@@ -80,7 +84,7 @@ void ShardSplitter::Split(const kv::SplitShard& split,
   }
   preparing_split_ = {.split = split,
                       .done = std::move(done),
-                      .flush_upto = shared_.applied.index,
+                      .round = {.flush_upto = shared_.applied.index, .began_at = shared_.Now()},
                       .durable = {},
                       .majority_is_enough_at = shared_.Now() + kPreparationOfAllLimit,
                       .give_up_at = shared_.Now() + kPreparationLimit};
@@ -102,10 +106,13 @@ void ShardSplitter::ContinuePreparingSplit() {
     AbortPreparation(absl::UnavailableError("a majority has not flushed in time"));
     return;
   }
+  const Round& round = preparation.round;
+  // A draft saves little on a slow disk, and writes every row twice.
+  const ShardId drafted = round.previous_took.has_value() ? ShardId() : preparation.split.child;
   const SplitPreparationRequest request{.group = shared_.shard,
                                         .from = shared_.self,
-                                        .flush_upto = preparation.flush_upto,
-                                        .child = preparation.split.child,
+                                        .flush_upto = round.flush_upto,
+                                        .child = drafted,
                                         .shard_version = preparation.split.shard_version};
   preparation.durable[shared_.self.replica] = PrepareSplit(request);
   const auto durable = [&](ReplicaId replica) {
@@ -115,13 +122,18 @@ void ShardSplitter::ContinuePreparingSplit() {
   const raft::Configuration& configuration = shared_.core.configuration();
   const std::vector<raft::Member> members = configuration.AllMembers();
   const bool all = std::all_of(members.begin(), members.end(), [&](const raft::Member& member) {
-    return durable(member.replica) >= preparation.flush_upto;
+    return durable(member.replica) >= round.flush_upto;
   });
   const uint64_t majority =
       raft::QuorumValue(configuration, [&](ReplicaId replica) { return durable(replica).value(); });
-  const bool is_enough = shared_.Now() >= preparation.majority_is_enough_at &&
-                         majority >= preparation.flush_upto.value();
-  if (all || is_enough) ProposeSplit();
+  // Clients would wait for the leader's flush even if the others were done.
+  const bool awaits_leader = trimmer_.durable().index < round.flush_upto && HasRoomToSplit();
+  if (majority >= round.flush_upto.value() && !awaits_leader) {
+    if (!round.is_last) OnRoundFlushed(preparation);
+    const bool is_same_round = round.flush_upto == request.flush_upto;
+    if (is_same_round && (all || shared_.Now() >= preparation.majority_is_enough_at))
+      ProposeSplit();
+  }
   if (!preparing_split_.has_value()) return;
   for (const raft::Member& member : members) {
     if (member != shared_.self) context_.outbox.Add(member.node, request);
@@ -129,14 +141,44 @@ void ShardSplitter::ContinuePreparingSplit() {
   shared_.RequestTurn();
 }
 
+void ShardSplitter::OnRoundFlushed(SplitPreparation& preparation) {
+  Round& round = preparation.round;
+  const MonoTime now = shared_.Now();
+  const Duration took = now - round.began_at;
+  // An order that was repeated may still be in preparation after its split.
+  const bool is_outdated = preparation.split.shard_version != shared_.applied.descriptor.version;
+  round.is_last = took <= kShortRound || shared_.applied.index == round.flush_upto || is_outdated;
+  if (round.is_last) return;
+  // If writes come about as fast as the disks flush them, the rounds never get short.
+  const bool must_hold = round.previous_took.has_value() && took > *round.previous_took * 2 / 3;
+  round = {.flush_upto = shared_.applied.index,
+           .began_at = now,
+           .previous_took = took,
+           .is_last = must_hold};
+  preparation.give_up_at =
+      now +
+      std::min(must_hold ? std::max(kHoldLimit, 2 * took) : Duration::max(), kPreparationLimit);
+  writes_.SetHeld(must_hold);
+  context_.env.logger.Info("shard_split_delayed",
+                           {{"shard", shared_.shard},
+                            {"flush_ms", took / std::chrono::milliseconds(1)},
+                            {"holds_writes", must_hold}});
+}
+
+// The halves share their tables, which are freed only when both have rewritten them. If one half
+// filled the disk first, neither could flush or compact again.
+bool ShardSplitter::HasRoomToSplit() const {
+  return context_.RoomForCopies() > shared_.engine_stats.bytes;
+}
+
 // Returns how far the engine is durable; none while the disk lacks room or the draft of the child
 // is being made.
 LogIndex ShardSplitter::PrepareSplit(const SplitPreparationRequest& request) {
-  // The halves share their tables, which are freed only when both have rewritten them. If one half
-  // filled the disk first, neither could flush or compact again.
-  if (context_.RoomForCopies() <= shared_.engine_stats.bytes) return LogIndex();
+  if (!HasRoomToSplit()) return LogIndex();
   trimmer_.ExpectSplit();
   trimmer_.EnsureFlushed(std::min(request.flush_upto, shared_.applied.index));
+  // The draft of an earlier round has many rows to flush.
+  if (request.child.is_none()) child_.Drop();
   // A request may come long after the split, or before this member has come as far as the leader.
   const bool fits = request.shard_version == shared_.applied.descriptor.version;
   if (request.child.is_none() || !fits) return trimmer_.durable().index;
@@ -170,8 +212,14 @@ void ShardSplitter::ProposeSplit() {
   // The child begins with the configuration as it is: not in the middle of a change.
   if (status.configuration.IsJoint() || !status.configuration_committed) return;
   SplitPreparation preparation = *std::exchange(preparing_split_, std::nullopt);
+  // Writes that were held would otherwise come before the split, and have to be flushed at it.
+  auto release = shared_.Alive([this, was_held = writes_.is_held()] {
+    if (was_held) writes_.SetHeld(false);
+  });
   writes_.RunCommand(preparation.split,
-                     [done = std::move(preparation.done)](const WriteReply& reply) mutable {
+                     [done = std::move(preparation.done),
+                      release = std::move(release)](const WriteReply& reply) mutable {
+                       release();
                        done(ToStatus(reply));
                      });
 }
@@ -179,6 +227,8 @@ void ShardSplitter::ProposeSplit() {
 void ShardSplitter::AbortPreparation(const absl::Status& why) {
   if (!preparing_split_.has_value()) return;
   SplitPreparation preparation = *std::exchange(preparing_split_, std::nullopt);
+  writes_.SetHeld(false);
+  shared_.RequestTurn();
   preparation.done(why);
 }
 

@@ -6,6 +6,9 @@
 //   Split --> members flush, and make a draft of the child --> SplitShard command --> applied
 //   applied at the split --> draft durable --> named in the log --> runs
 //                        \-> no draft: flushed --> copy, opened as the child --> named --> runs
+//
+// At the split, all requests wait while the rows written since the preparation are flushed. So a
+// preparation that was slow is repeated, in rounds, until few rows are left (decision 17).
 #ifndef FLOTILLA_NODE_REPLICA_SPLIT_SHARD_SPLITTER_H_
 #define FLOTILLA_NODE_REPLICA_SPLIT_SHARD_SPLITTER_H_
 
@@ -58,16 +61,26 @@ class ShardSplitter {
   bool AwaitsFlush() const;
 
  private:
+  // The members flush what the leader had applied when the round began.
+  struct Round {
+    LogIndex flush_upto;
+    MonoTime began_at;
+    std::optional<Duration> previous_took{};  // nullopt in the first round
+    bool is_last = false;
+  };
   struct SplitPreparation {
     kv::SplitShard split;
     absl::AnyInvocable<void(absl::Status)> done;
-    LogIndex flush_upto;
+    Round round;
     std::map<ReplicaId, LogIndex> durable;
     MonoTime majority_is_enough_at;
     MonoTime give_up_at;
   };
 
   void ContinuePreparingSplit();
+  // Makes this round the last one, or begins another.
+  void OnRoundFlushed(SplitPreparation& preparation);
+  bool HasRoomToSplit() const;
   LogIndex PrepareSplit(const SplitPreparationRequest& request);
   void ContinuePreparingChild();
   void ProposeSplit();

@@ -251,6 +251,73 @@ TEST(NodeSplit, WithoutADraftTheStateIsCopied) {
   ExpectAllIsThere(rig, written);
 }
 
+class SplitOnSlowDisks : public testing::Test {
+ protected:
+  // Returns when the first round of the preparation has ended.
+  void SetUp() override {
+    rig_.StartAll();
+    ASSERT_TRUE(rig_.RunUntil([&] { return IsEverywhere(rig_, kParent); }));
+    leader_ = rig_.LeaderOf();
+    ASSERT_TRUE(Put().ok());
+    rig_.DelayFlushes(seconds(3));
+    ASSERT_TRUE(Put().ok());
+    rig_.node(leader_)->SplitShard(kParent, {.child = kChild, .at = kMiddle, .shard_version = 1},
+                                   [this](absl::Status status) { done_ = std::move(status); });
+    WriteUntilDelayed(1);
+  }
+
+  Error Put(Duration timeout = milliseconds(900)) {
+    return rig_.Write(leader_, PutCommand(Lower(), "value"), timeout).error;
+  }
+  void WriteUntilDelayed(int times) {
+    const auto is_delayed = [&] { return rig_.logged().Count("shard_split_delayed") == times; };
+    for (int put = 0; put < 100; ++put) {
+      ASSERT_TRUE(Put().ok());
+      if (rig_.RunUntil(is_delayed, milliseconds(200))) return;
+    }
+    FAIL() << "the split is not delayed";
+  }
+
+  NodeRig rig_{8};
+  uint64_t leader_ = 0;
+  std::optional<absl::Status> done_;
+};
+
+TEST_F(SplitOnSlowDisks, HoldsNoWritesWhileTheFlushesGetShorter) {
+  rig_.DelayFlushes(milliseconds(1200));
+  ASSERT_TRUE(Put().ok());
+  WriteUntilDelayed(2);
+  EXPECT_TRUE(Put().ok());
+  ASSERT_TRUE(rig_.RunUntil([&] { return done_.has_value() && IsEverywhere(rig_, kChild); }));
+  EXPECT_TRUE(done_->ok()) << *done_;
+  EXPECT_EQ(rig_.logged().Count("shard_split made_of=the state"), 3);
+}
+
+TEST_F(SplitOnSlowDisks, HoldsWritesButNoRenewalsIfTheFlushesStayLong) {
+  WriteUntilDelayed(2);
+  EXPECT_EQ(Put().reason, Reason::kDeadlineExceeded);
+  const kv::Command renewal{.operation = kv::RenewLease{.lease = {.number = 1}}};
+  EXPECT_EQ(rig_.Write(leader_, renewal, milliseconds(100)).result.code,
+            kv::ResultCode::kLeaseNotFound);
+  ASSERT_TRUE(rig_.RunUntil([&] { return done_.has_value() && IsEverywhere(rig_, kChild); }));
+  EXPECT_TRUE(Put().ok());
+}
+
+TEST_F(SplitOnSlowDisks, TheSplitFailsAndWritesResumeIfTheLastFlushNeverEnds) {
+  WriteUntilDelayed(2);
+  rig_.DelayFlushes(std::chrono::hours(1));
+  EXPECT_TRUE(Put(seconds(11)).ok());
+  ASSERT_TRUE(done_.has_value());
+  EXPECT_TRUE(absl::IsUnavailable(*done_)) << *done_;
+  EXPECT_EQ(rig_.logged().Count("shard_split"), 0);
+}
+
+TEST_F(SplitOnSlowDisks, TheSplitComesBeforeTheWritesThatWereHeld) {
+  WriteUntilDelayed(2);
+  ASSERT_TRUE(rig_.Write(leader_, PutCommand(Upper(), "held"), seconds(20)).error.ok());
+  EXPECT_TRUE(done_.has_value());
+}
+
 // A leader that dies before it proposes the split leaves nothing behind.
 TEST(NodeSplit, ADraftThatNobodyAsksForAnyMoreGoes) {
   NodeRig rig(8);
