@@ -8,8 +8,7 @@ MUTANTS = [
         wrong="A shard is split only once all members have prepared themselves, the dead as well.",
         changes=(
             Change("node/replica/split/shard_splitter.cc",
-                   "if (all || is_enough) ProposeSplit();",
-                   "if (all && is_enough) ProposeSplit();"),
+                   "(all || shared_.Now() >=", "(all && shared_.Now() >="),
         ),
         expected=("liveness",)),
     Mutant(
