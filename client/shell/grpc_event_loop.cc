@@ -20,6 +20,7 @@ constexpr Duration kLongestWait = std::chrono::seconds(10);
 // After this many events the loop serves calls and timers again.
 constexpr int kEventsPerTurn = 64;
 constexpr int kSkippedPollsMax = 4;
+constexpr Duration kLongTurn = std::chrono::milliseconds(4);
 // A parked thread resumes once no caller has run the loop for this long.
 constexpr Duration kLongestParking = std::chrono::milliseconds(50);
 // How long Stop lets continuations start further calls.
@@ -135,12 +136,13 @@ void GrpcEventLoop::Run() {
   const internal::ScopedNoWaiting no_waiting;
   const ScopedEventLoop running(*this);
   while (true) {
+    const MonoTime began_at = clock_.Now();
     wanted_.store(false);
     turn_();
     RunPosted();
     RunTimers();
     if (last_ != nullptr) return FinishWork();
-    std::exchange(may_park_, false) ? Park() : Poll();
+    std::exchange(may_park_, false) ? Park() : Poll(clock_.Now() - began_at);
   }
 }
 
@@ -187,7 +189,7 @@ bool GrpcEventLoop::RunOnThisThread(absl::FunctionRef<void()> start,
     if (!is_parked_.load()) break;
     RunPosted();
     RunTimers();
-    if (!is_done()) Poll();
+    if (!is_done()) Poll(Duration(0));
   }
   MutexLock lock(mu_);
   borrower_ = std::thread::id();
@@ -222,7 +224,9 @@ gpr_timespec GrpcEventLoop::NextDeadline() const {
   return After(std::clamp(wait, Duration(0), kLongestTimerWait));
 }
 
-void GrpcEventLoop::Poll() {
+// A poll without a wait lets gRPC serve only one socket, which often completes nothing. After a
+// long turn the loop therefore keeps polling, or a new connection would time out in its handshake.
+void GrpcEventLoop::Poll(Duration work_time) {
   // Each look at an empty queue is a system call, which pays only if there are calls to batch.
   const bool gathers = is_nearly_idle_ == nullptr || !is_nearly_idle_();
   if (!gathers && wanted_.load() && ++skipped_polls_ < kSkippedPollsMax) return;
@@ -235,8 +239,11 @@ void GrpcEventLoop::Poll() {
     bool ok = false;
     const auto next = queue_->AsyncNext(&tag, &ok, deadline);
     sleeping_.store(false);
-    if (next != grpc::CompletionQueue::GOT_EVENT) return;
-    static_cast<CompletionEvent*>(tag)->OnCompletion(ok);
+    if (next == grpc::CompletionQueue::GOT_EVENT) {
+      static_cast<CompletionEvent*>(tag)->OnCompletion(ok);
+    } else if (work_time < kLongTurn) {
+      return;
+    }
     deadline = gpr_time_0(GPR_CLOCK_MONOTONIC);
   }
 }

@@ -84,7 +84,8 @@ class GrpcEventLoop final : public Executor {
   void RunPosted();
   void RunTimers();
   // Waits for an event, at most until the next timer, and handles all that are there.
-  void Poll();
+  // `work_time` is how long the calls and timers before it have taken.
+  void Poll(Duration work_time);
   gpr_timespec NextDeadline() const;
 
   const Clock& clock_;

@@ -1,10 +1,21 @@
+#include <netinet/in.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <array>
 #include <chrono>
 #include <future>
+#include <memory>
+#include <string>
 #include <thread>
+#include <vector>
 
 #include "base/posix/posix_clock.h"
 #include "base/posix/posix_executor.h"
 #include "client/shell/grpc_event_loop.h"
+#include <grpcpp/create_channel.h>
+#include <grpcpp/security/credentials.h>
 #include <gtest/gtest.h>
 
 namespace flotilla::client {
@@ -21,6 +32,62 @@ TEST(GrpcEventLoop, EndsInWhateverItIsDoing) {
     loop.Stop([&] { ++lasts; });
   }
   EXPECT_EQ(lasts, 2000);
+}
+
+// Completes the handshake of HTTP/2 without gRPC, whose server would poll the client's sockets too.
+class BareServer {
+ public:
+  BareServer() {
+    sockaddr_in address{.sin_family = AF_INET, .sin_addr = {htonl(INADDR_LOOPBACK)}};
+    socklen_t size = sizeof(address);
+    auto* const generic = reinterpret_cast<sockaddr*>(&address);
+    EXPECT_EQ(bind(sockets_[0], generic, size), 0);
+    EXPECT_EQ(listen(sockets_[0], SOMAXCONN), 0);
+    EXPECT_EQ(getsockname(sockets_[0], generic, &size), 0);
+    endpoint_ = "ipv4:127.0.0.1:" + std::to_string(ntohs(address.sin_port));
+  }
+  ~BareServer() { std::ranges::for_each(sockets_, close); }
+
+  std::shared_ptr<grpc::Channel> NewChannel() const {
+    grpc::ChannelArguments arguments;
+    arguments.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);
+    arguments.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);
+    return grpc::CreateCustomChannel(endpoint_, grpc::InsecureChannelCredentials(), arguments);
+  }
+  void AcceptAll() {
+    constexpr std::array<char, 9> kEmptySettings = {0, 0, 0, 4};
+    for (int fd = 0; (fd = accept(sockets_[0], nullptr, nullptr)) >= 0; sockets_.push_back(fd))
+      EXPECT_EQ(write(fd, kEmptySettings.data(), kEmptySettings.size()), 9);
+  }
+
+ private:
+  std::vector<int> sockets_ = {socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK, 0)};
+  std::string endpoint_;
+};
+
+TEST(GrpcEventLoop, LongTurnsDoNotStarveNewConnections) {
+  BareServer server;
+  std::vector<std::shared_ptr<grpc::Channel>> channels(32);
+  for (auto& channel : channels) channel = server.NewChannel();
+  const auto is_ready = [](const auto& one) { return one->GetState(true) == GRPC_CHANNEL_READY; };
+  const PosixClock clock;
+  int turns = 0;
+  bool are_ready = false;
+  std::promise<void> ready;
+  GrpcEventLoop loop(clock, [&] {
+    if (are_ready) return;
+    ++turns;
+    server.AcceptAll();
+    are_ready = std::ranges::count_if(channels, is_ready) == std::ssize(channels);
+    if (are_ready) return ready.set_value();
+    const MonoTime busy_until = clock.Now() + std::chrono::milliseconds(20);
+    while (clock.Now() < busy_until) continue;
+    loop.Wake();
+  });
+  loop.Start();
+  ready.get_future().wait();
+  loop.Stop([] {});
+  EXPECT_LT(turns, std::ssize(channels));
 }
 
 // The machine is suspended for an hour at `suspended_at`. Only the executor uses the clock.
