@@ -22,6 +22,7 @@ using Replies = std::vector<std::string>;
 constexpr std::string_view kZeroReply = ":0\r\n";
 // Each part renews it.
 FLOTILLA_LIMIT(std::chrono::milliseconds, kTemporaryKeyTtl, 10min, 2min);
+constexpr std::string_view kTemporaryMark = ".tmp-";
 constexpr size_t kTemporarySuffixBytes = 17;
 // Each entry of a stream takes a command, and a call has at most 256.
 FLOTILLA_LIMIT(size_t, kEntriesPerPart, 250, 1);
@@ -51,7 +52,8 @@ std::string TemporaryKeyIn(sharding::Slot slot, std::string name, Random& random
   const size_t stem = name.size();
   for (uint64_t number = random.Next();; ++number) {
     name.resize(stem);
-    absl::StrAppend(&name, ".tmp-", absl::Hex(number & 0xffff'ffff'ffff, absl::kZeroPad12));
+    name += kTemporaryMark;
+    absl::StrAppend(&name, absl::Hex(number & 0xffff'ffff'ffff, absl::kZeroPad12));
     if (sharding::SlotOf(name) == slot) return name;
   }
 }
@@ -78,6 +80,11 @@ Pending<KeyOutcome> OutcomeOf(Pending<Replies> call, bool overwrite) {
 }
 
 }  // namespace
+
+bool IsTemporaryKey(std::string_view key) {
+  return key.size() >= kTemporarySuffixBytes &&
+         key.substr(key.size() - kTemporarySuffixBytes).starts_with(kTemporaryMark);
+}
 
 Pending<KeyOutcome> KeyWriter::Probe(const std::string& key) {
   return OutcomeOf(port_.Read({"exists", key}), options_.overwrite);

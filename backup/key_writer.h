@@ -39,6 +39,9 @@ struct KeyWriterOptions {
   size_t part_bytes = kCollectionPartBytes;
 };
 
+// Whether the key is named like those under which large collections are assembled.
+bool IsTemporaryKey(std::string_view key);
+
 // Single-threaded. Here and below, a `ttl` of 0 means that the key does not expire.
 class KeyWriter {
  public:

@@ -85,6 +85,8 @@ flotilla_library(cli_commands
     records/tab_dialect.cc
     records/table_reader.cc
     records/text_reader.cc
+    copy/cluster_nodes.cc
+    copy/comparison.cc
     copy/copier.cc
     copy/copy_command.cc
     copy/copy_display.cc
@@ -178,6 +180,8 @@ flotilla_library(cli_commands
     records/tab_dialect.h
     records/table_reader.h
     records/text_reader.h
+    copy/cluster_nodes.h
+    copy/comparison.h
     copy/copier.h
     copy/copy_command.h
     copy/copy_display.h

@@ -5,6 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "backup/hint.h"
 #include "base/status_macros.h"
+#include "cli/io/context.h"
 
 namespace flotilla::cli::copy {
 
@@ -13,19 +14,12 @@ namespace {
 constexpr Millis kPollWait{100};
 constexpr Millis kScanBetweenPolls{250};
 constexpr Millis kPauseBetweenScans{1000};
-// A copy's TTL starts when its write arrives, so it ends a little late. These are the deviations
-// that are left alone after a change, left alone in a scan, and not reported as differences.
-constexpr Millis kChangeTolerance{10};
-constexpr Millis kScanTolerance{1000};
-constexpr Millis kReportTolerance{5000};
+// The writers wait for this.
+constexpr Millis kLastComparisonTime{1000};
 
-absl::Status RefuseSource(const std::string& why) {
+absl::Status RefusalOf(const std::string& why) {
   return backup::WithHint(absl::FailedPreconditionError(why + ", so the copy has stopped"),
                           "check the source; to make the target equal to it anyway, add --force");
-}
-
-void DropExcluded(const Prefixes& excluded, std::vector<std::string>& keys) {
-  std::erase_if(keys, [&](const std::string& key) { return IsExcluded(excluded, key); });
 }
 
 }  // namespace
@@ -37,12 +31,17 @@ Copier::Copier(const Sides& sides, CopierOptions options, Checkpoint from)
       state_(std::move(from)),
       totals_{.scanned = state_.scanned_keys},
       phase_began_(sides.clock.Now()) {
-  if (state_.phase == Phase::kCheckLoss) {
+  if (has_refused() && options_.force) {
+    state_.refusal.clear();
+    ScanAgain();
+  } else if (state_.phase == Phase::kCheckLoss) {
     Enter(Phase::kCheckLoss);
-  } else if (!state_.skipped.has_value()) {
-    Enter(Phase::kScanSource);
-  } else {
+  } else if (state_.skipped.has_value()) {
     for (const auto& [key, why] : *state_.skipped) skipped_.Update(key, why, /*is_scan=*/true);
+  } else if (state_.phase == Phase::kScanned && !state_.must_scan_target) {
+    state_.must_scan_after_comparison = true;
+  } else {
+    Enter(Phase::kScanSource);
   }
 }
 
@@ -51,7 +50,34 @@ Checkpoint Copier::checkpoint() const {
   // A copier that lacks the skipped keys begins its scan again.
   now.skipped = must_scan_again_ ? std::nullopt : skipped_.AllIfFew();
   now.must_scan_target |= must_scan_again_;
+  // A copier that has yet to subscribe will compare too.
+  now.is_comparing = compared_keys().has_value() || !compared_at_.has_value();
   return now;
+}
+
+void Copier::SetTargetId(uint64_t id) {
+  const uint64_t former = std::exchange(state_.target_id, id);
+  if (former == 0 || former == id) return;
+  options_.on_note("the target was recovered or restored; comparing all keys");
+  state_.complete_unix_ms = complete_before_comparison_ms_ = 0;
+  complete_at_.reset();
+  scan_began_.reset();
+  BeginComparison();
+}
+
+void Copier::Verify(MonoTime time) {
+  verify_at_ = time;
+  sides_.source.RefreshOmissions();
+}
+
+std::optional<uint64_t> Copier::compared_keys() const {
+  if (!comparison_.has_value() || comparison_->has_deadline()) return std::nullopt;
+  return comparison_->compared_keys();
+}
+
+bool Copier::IsVerifiedAt(MonoTime time) const {
+  return state_.phase == Phase::kScanned && !comparison_.has_value() && !has_refused() &&
+         compared_at_ >= time && complete_at_ >= time;
 }
 
 CountsByReason Copier::CountSkipped() const {
@@ -64,6 +90,7 @@ CountsByReason Copier::CountSkipped() const {
 }
 
 absl::Status Copier::Step() {
+  if (has_refused()) return RefusalOf(state_.refusal);
   if (!options_.follow) return Scan();
   absl::Status status = Follow();
   status.Update(std::exchange(no_space_, absl::OkStatus()));
@@ -76,10 +103,15 @@ absl::Status Copier::Follow() {
   if (state_.phase == Phase::kCheckLoss) return Scan();
   if (changes_.has_value()) return ApplyChanges();
   if (!sides_.source.reports_changes()) return RepeatScan();
-  if (state_.phase == Phase::kScanned) return Poll();
   const MonoTime now = sides_.clock.Now();
+  if (state_.phase == Phase::kScanned) {
+    if (!comparison_.has_value() && compared_at_ < verify_at_)
+      comparison_.emplace(sides_, options_.excluded, now + kLastComparisonTime);
+    if (!comparison_.has_value() || comparison_->awaits_changes()) return Poll();
+  }
   if (!scanning_since_.has_value()) scanning_since_ = now;
-  return now - *scanning_since_ < kScanBetweenPolls ? Scan() : Poll();
+  if (now - *scanning_since_ >= kScanBetweenPolls) return Poll();
+  return comparison_.has_value() ? Compare() : Scan();
 }
 
 absl::Status Copier::Subscribe() {
@@ -91,17 +123,18 @@ absl::Status Copier::Subscribe() {
     for (const auto& [key, why] : skipped_.AllIfFew().value_or(ReasonsByKey())) {
       changes_->keys.push_back(key);
     }
+    BeginComparison();
     return absl::OkStatus();
   }
   if (now.continuity == Continuity::kReplaced && !options_.force) {
-    return RefuseSource("the source is another store than before, or was restored or recovered");
+    return Refuse("the source is another store than before, or was restored or recovered");
   }
   if (std::exchange(state_.position, std::move(now.position)).empty()) {
     scan_began_ = sides_.clock.Now();
     return absl::OkStatus();
   }
-  options_.on_note("changes may have been missed; comparing all keys");
-  state_.must_scan_target = true;
+  if (!std::exchange(state_.must_scan_target, true))
+    options_.on_note("changes may have been missed; comparing all keys");
   const bool may_have_lost =
       now.continuity == Continuity::kRestarted || state_.phase == Phase::kCheckLoss;
   Enter(may_have_lost ? Phase::kCheckLoss : Phase::kScanSource);
@@ -109,13 +142,16 @@ absl::Status Copier::Subscribe() {
 }
 
 absl::Status Copier::Poll() {
-  const Millis wait = state_.phase == Phase::kScanned ? kPollWait : Millis(0);
-  FLOTILLA_ASSIGN_OR_RETURN(Changes changes, sides_.source.Poll(wait));
+  const bool is_idle = state_.phase == Phase::kScanned && !comparison_.has_value();
+  FLOTILLA_ASSIGN_OR_RETURN(Changes changes, sides_.source.Poll(is_idle ? kPollWait : Millis(0)));
   if (!sides_.source.subscribed()) return absl::OkStatus();
   if (changes.may_have_shifted_ttls) {
     options_.on_note("the source's clock may have stopped or jumped; comparing all TTLs");
-    Enter(Phase::kScanSource);
+    // A source that has restarted may have older data, which a scan would copy.
+    state_.must_scan_after_comparison = true;
+    BeginComparison();
   }
+  if (comparison_.has_value()) comparison_->OnChanges(changes);
   changes_ = Batch{.keys = std::vector<std::string>(changes.keys.begin(), changes.keys.end()),
                    .next = std::move(changes.position),
                    .complete_at = changes.complete_at};
@@ -128,8 +164,10 @@ absl::Status Copier::ApplyChanges() {
   if (changes_->done < changes_->keys.size()) return absl::OkStatus();
   state_.position = std::move(changes_->next);
   // A scan can miss a key that changes or moves meanwhile, so the changes must reach its end.
-  if (state_.phase == Phase::kScanned && !must_scan_again_ &&
-      changes_->complete_at >= phase_began_ && changes_->complete_at > complete_at_) {
+  const bool is_in_doubt = must_scan_again_ || state_.must_scan_after_comparison ||
+                           (comparison_.has_value() && state_.complete_unix_ms == 0);
+  if (state_.phase == Phase::kScanned && !is_in_doubt && changes_->complete_at >= phase_began_ &&
+      changes_->complete_at > complete_at_) {
     MarkComplete(*changes_->complete_at);
   }
   changes_.reset();
@@ -144,10 +182,52 @@ void Copier::MarkComplete(MonoTime time) {
   state_.complete_unix_ms = std::chrono::floor<Millis>(wall_time.time_since_epoch()).count();
 }
 
+// Without reports of changes, every scan is a comparison.
+void Copier::BeginComparison() {
+  if (state_.phase != Phase::kScanned || !sides_.source.reports_changes()) return;
+  if (!comparison_.has_value()) complete_before_comparison_ms_ = state_.complete_unix_ms;
+  comparison_.emplace(sides_, options_.excluded);
+}
+
+absl::Status Copier::Compare() {
+  using enum KeyResult::Severity;
+  FLOTILLA_ASSIGN_OR_RETURN(const Comparison::Findings findings, comparison_->Step());
+  for (const auto& [key, why] : findings.skipped) UpdateSkipped(key, why, /*is_scan=*/false);
+  for (const auto& [key, result] : findings.different) {
+    const std::string text = absl::StrCat("the key ", Quoted(key), " differs (", result.difference,
+                                          ") although the source has reported no change");
+    if (result.severity == kConflict && !options_.force) {
+      state_.complete_unix_ms = std::min(state_.complete_unix_ms, complete_before_comparison_ms_);
+      return Refuse(text +
+                    ". The source has gone back in time, a proxy withholds its notifications, or "
+                    "another client writes to the target");
+    }
+    state_.must_scan_after_comparison = true;
+    if (result.severity == kMinor) continue;
+    state_.complete_unix_ms = 0;
+    if (!std::exchange(has_noted_difference_, true))
+      options_.on_note(text + "; copying all keys that differ");
+  }
+  if (!comparison_->is_done()) return absl::OkStatus();
+  if (state_.must_scan_after_comparison) {
+    ScanAgain();
+  } else {
+    compared_at_ = comparison_->began();
+    comparison_.reset();
+  }
+  return absl::OkStatus();
+}
+
+absl::Status Copier::Refuse(const std::string& why) {
+  state_.refusal = why;
+  return RefusalOf(why);
+}
+
 absl::Status Copier::RepeatScan() {
   if (state_.phase != Phase::kScanned) return Scan();
   if (scan_began_.has_value()) {
-    MarkComplete(*std::exchange(scan_began_, std::nullopt));
+    compared_at_ = std::exchange(scan_began_, std::nullopt);
+    MarkComplete(*compared_at_);
     return absl::OkStatus();
   }
   if (sides_.clock.Now() - phase_began_ < kPauseBetweenScans)
@@ -195,35 +275,43 @@ absl::Status Copier::FetchPage() {
   // A source that was empty from the start is more likely a wrong address.
   if (deletes && state_.scanned_keys == 0 && state_.complete_unix_ms == 0 && !options_.force) {
     Enter(Phase::kScanSource);
-    return RefuseSource("the source has no keys, and all of the target's would be deleted");
+    return Refuse("the source has no keys, and all of the target's would be deleted");
   }
   page_ = Batch{.keys = std::move(page.keys), .next = std::move(page.cursor)};
   return absl::OkStatus();
 }
 
 absl::Status Copier::FinishPhase() {
-  if (state_.phase != Phase::kCheckLoss) {
-    if (state_.phase == Phase::kScanTarget) state_.must_scan_target = false;
-    Enter(state_.must_scan_target ? Phase::kScanTarget : Phase::kScanned);
-    return absl::OkStatus();
+  if (state_.phase == Phase::kCheckLoss) {
+    const absl::Status checked = CheckLoss();
+    Enter(checked.ok() ? Phase::kScanSource : Phase::kCheckLoss);
+    return checked;
   }
+  if (state_.phase == Phase::kScanTarget) state_.must_scan_target = false;
+  Enter(state_.must_scan_target ? Phase::kScanTarget : Phase::kScanned);
+  return absl::OkStatus();
+}
+
+absl::Status Copier::CheckLoss() {
+  if (options_.force) return absl::OkStatus();
+  FLOTILLA_ASSIGN_OR_RETURN(const uint64_t deleted, sides_.source.MostDeletedSinceRestart());
   // A few deletions are a large share of a small store.
   const uint64_t tolerated = target_keys_ / (absent_keys_ > 100 ? 10 : 2);
-  if (absent_keys_ > tolerated && !options_.force) {
-    return RefuseSource(absl::StrCat("the source may have lost data while it was away: it lacks ",
-                                     absent_keys_, " of the target's ", target_keys_, " keys"));
-  }
-  Enter(Phase::kScanSource);
-  return absl::OkStatus();
+  if (absent_keys_ <= std::min(tolerated, deleted)) return absl::OkStatus();
+  return Refuse(absl::StrCat("the source may have lost data while it was away: it lacks ",
+                             absent_keys_, " of the target's ", target_keys_, " keys"));
 }
 
 void Copier::Enter(Phase phase) {
   state_.phase = phase;
   state_.cursor.clear();
   page_.reset();
+  comparison_.reset();
   phase_began_ = sides_.clock.Now();
   target_keys_ = absent_keys_ = 0;
+  if (options_.follow) BeginComparison();
   if (phase != Phase::kScanSource) return;
+  state_.must_scan_after_comparison = has_noted_difference_ = false;
   state_.scanned_keys = totals_.scanned = 0;
   skipped_ = SkippedKeys();
 }
@@ -239,8 +327,7 @@ absl::Status Copier::Advance(Batch& batch, Millis tolerance, bool is_scan) {
     const std::string& key = batch.keys[batch.done++];
     if (result.action == KeyResult::Action::kWritten && no_space_.ok()) ++totals_.written;
     if (result.action == KeyResult::Action::kDeleted) ++totals_.deleted;
-    if (skipped_.Update(key, result.skipped, is_scan) && !skipped_before_.contains(key))
-      options_.on_key("skipped", key, result.skipped);
+    UpdateSkipped(key, result.skipped, is_scan);
     if (result.difference.empty()) continue;
     if (options_.allowed.create || unconfirmed_bytes_ > kPageBytes) {
       ReportDifference(key, result.difference);
@@ -250,6 +337,11 @@ absl::Status Copier::Advance(Batch& batch, Millis tolerance, bool is_scan) {
     }
   }
   return absl::OkStatus();
+}
+
+void Copier::UpdateSkipped(const std::string& key, const std::string& why, bool is_scan) {
+  if (skipped_.Update(key, why, is_scan) && !skipped_before_.contains(key))
+    options_.on_key("skipped", key, why);
 }
 
 absl::Status Copier::Recheck(bool is_last) {

@@ -1,5 +1,5 @@
-// Decides which keys to compare next: it scans the source, then the target, and in between follows
-// the source's changes (decision 48). It does I/O only through store.h.
+// Decides which keys to compare next: it scans the source, then the target, then checks the result,
+// and in between follows the source's changes (decision 48). It does I/O only through store.h.
 #ifndef FLOTILLA_CLI_COPY_COPIER_H_
 #define FLOTILLA_CLI_COPY_COPIER_H_
 
@@ -10,6 +10,7 @@
 #include <string_view>
 #include <vector>
 
+#include "cli/copy/comparison.h"
 #include "cli/copy/key_sync.h"
 #include "cli/copy/skipped_keys.h"
 #include "cli/copy/store.h"
@@ -34,6 +35,10 @@ struct Checkpoint {
   // The target has every change that the source acknowledged before this time. 0: not yet.
   int64_t complete_unix_ms = 0;
   std::optional<ReasonsByKey> skipped = ReasonsByKey();  // nullopt: a new scan has to find them
+  uint64_t target_id = 0;  // of the cluster that complete_unix_ms is about. 0: unknown
+  std::string refusal{};   // why the copier has stopped; only `force` makes it go on
+  bool is_comparing = false;
+  bool must_scan_after_comparison = false;
 };
 
 struct CopierOptions {
@@ -68,8 +73,12 @@ class Copier {
   // Does a bounded amount of work, and may be repeated after an error. When following, the first
   // successful step only subscribes. kFailedPrecondition: going on could destroy data.
   absl::Status Step();
+  // A cluster that was recovered or restored has another id, and may have lost keys.
+  void SetTargetId(uint64_t id);
+  // Makes IsVerifiedAt(time) come true. A large copy is compared again only in part.
+  void Verify(MonoTime time);
 
-  // A comparison holds back the keys that differ, since their changes may be on the way.
+  // --verify holds back the keys that differ, since their changes may be on the way.
   bool has_unconfirmed() const { return !unconfirmed_.empty(); }
   // Compares those keys again. The last time, it reports the ones that still differ.
   absl::Status Recheck(bool is_last);
@@ -77,11 +86,15 @@ class Copier {
   Checkpoint checkpoint() const;
   Phase phase() const { return state_.phase; }
   int64_t complete_unix_ms() const { return state_.complete_unix_ms; }
-  bool IsCompleteAt(MonoTime time) const { return complete_at_ >= time; }
+  bool has_refused() const { return !state_.refusal.empty(); }
+  // Set while a following copier compares all keys.
+  std::optional<uint64_t> compared_keys() const;
+  // Whether a comparison after that time has found both sides equal, and no change before it is
+  // still on the way.
+  bool IsVerifiedAt(MonoTime time) const;
   const Totals& totals() const { return totals_; }
   // By reason, and with the source's omissions that the user did not ask for.
   CountsByReason CountSkipped() const;
-  void RefreshOmissions() const { sides_.source.RefreshOmissions(); }
 
  private:
   struct Batch {
@@ -96,13 +109,18 @@ class Copier {
   absl::Status Poll();
   absl::Status ApplyChanges();
   void MarkComplete(MonoTime time);
+  void BeginComparison();
+  absl::Status Compare();
+  absl::Status Refuse(const std::string& why);
   absl::Status RepeatScan();
   void ScanAgain();
   absl::Status Scan();
   absl::Status FetchPage();
   absl::Status FinishPhase();
+  absl::Status CheckLoss();
   void Enter(Phase phase);
   absl::Status Advance(Batch& batch, Millis tolerance, bool is_scan);
+  void UpdateSkipped(const std::string& key, const std::string& why, bool is_scan);
   void ReportDifference(const std::string& key, const std::string& why);
 
   const Sides sides_;
@@ -120,6 +138,12 @@ class Copier {
   std::optional<MonoTime> scanning_since_;  // without a look at the changes
   MonoTime phase_began_;
   std::optional<MonoTime> complete_at_;
+  // One follows every scan and every interruption. Only in Phase::kScanned.
+  std::optional<Comparison> comparison_;
+  bool has_noted_difference_ = false;
+  int64_t complete_before_comparison_ms_ = 0;
+  std::optional<MonoTime> compared_at_;  // when the latest successful comparison began
+  std::optional<MonoTime> verify_at_;
   // For a source that reports no changes: when the current scan of both sides began.
   std::optional<MonoTime> scan_began_;
   ReasonsByKey skipped_before_;  // by the previous scan, which has reported them

@@ -10,6 +10,7 @@
 #include "base/posix/posix_clock.h"
 #include "base/status_macros.h"
 #include "cli/coordination/caught_signals.h"
+#include "cli/copy/cluster_nodes.h"
 #include "cli/copy/copy_display.h"
 #include "cli/copy/etcd_source.h"
 #include "cli/copy/flotilla_source.h"
@@ -112,9 +113,24 @@ class CopyRun {
 
   absl::Status CopyOnce(const SourceUrl& url) {
     if (arguments_.remove) FLOTILLA_RETURN_IF_ERROR(CheckMayDelete(client_, url.name, scope_));
-    Copier copier = MakeCopier({!arguments_.verify, arguments_.overwrite, arguments_.remove},
-                               {.must_scan_target = arguments_.verify || arguments_.remove},
-                               [this] { return context_.TimeoutOr(kPatience); });
+    FLOTILLA_ASSIGN_OR_RETURN(Totals totals,
+                              Pass({!arguments_.verify, arguments_.overwrite, arguments_.remove}));
+    // A pass that has changed nothing is a comparison by itself.
+    if (totals.different == 0 && totals.written + totals.deleted != 0) {
+      display_.BeginComparison();
+      FLOTILLA_ASSIGN_OR_RETURN(const Totals compared, Pass(Allowed()));
+      totals.different = compared.different;
+      if (totals.different != 0)
+        display_.Note("keys have changed during the copy; stop the writers, or use --follow");
+    }
+    totals_ = totals_ + totals;
+    return absl::OkStatus();
+  }
+
+  absl::StatusOr<Totals> Pass(Allowed allowed) {
+    Copier copier =
+        MakeCopier(allowed, {.must_scan_target = arguments_.verify || arguments_.remove},
+                   [this] { return context_.TimeoutOr(kPatience); });
     while (copier.phase() != Phase::kScanned) {
       FLOTILLA_RETURN_IF_ERROR(Retry([&] { return copier.Step(); }));
       display_.Update(copier);
@@ -124,9 +140,8 @@ class CopyRun {
       FLOTILLA_RETURN_IF_ERROR(Retry([&] { return copier.Recheck(round == kRechecks); }));
     }
     display_.Update(copier);
-    totals_ = totals_ + copier.totals();
     has_skipped_ |= !copier.CountSkipped().empty();
-    return absl::OkStatus();
+    return copier.totals();
   }
 
   // Call it after the copy of database 0, during which the source has found the others.
@@ -187,6 +202,7 @@ class CopyRun {
   absl::StatusOr<ExitCode> Follow(const SourceUrl& url) {
     // Only its address identifies a Redis across restarts.
     const bool checks_address = url.kind == SourceUrl::Kind::kRedis && !arguments_.force;
+    FLOTILLA_ASSIGN_OR_RETURN(ClusterNodes nodes, ClusterNodes::OfTarget(context_));
     Follower follower(client_, clock_,
                       {.source = url.name,
                        .database = scope_.database,
@@ -195,7 +211,8 @@ class CopyRun {
                        .endpoints = checks_address ? url.endpoints : std::vector<std::string>(),
                        .may_replace = arguments_.overwrite && arguments_.remove,
                        .allow_skipped = arguments_.allow_skipped,
-                       .on_note = std::bind_front(&CopyDisplay::Note, &display_)});
+                       .on_note = std::bind_front(&CopyDisplay::Note, &display_),
+                       .read_target_id = [&] { return nodes.ReadId(); }});
     FLOTILLA_ASSIGN_OR_RETURN(Checkpoint from, follower.Begin(*data_));
     Copier copier =
         MakeCopier({true, true, true}, std::move(from), [&] { return follower.time_left(); });
@@ -221,9 +238,10 @@ class CopyRun {
     while (!follower.is_finished() && !signals.Take(status.ok() ? Millis(0) : kRetryPause)) {
       display_.Update(copier);
       status = follower.Step(copier);
-      if (!status.ok() && (NeedsOperator(status) || !follower.is_established())) return status;
+      const bool may_pass = follower.is_established() || absl::IsAborted(status);
+      if (!status.ok() && (NeedsOperator(status) || !may_pass)) return status;
       if (!status.ok()) NoteRetry(status);
-      if (copier.IsCompleteAt(start) && !std::exchange(has_caught_up, true)) {
+      if (copier.IsVerifiedAt(start) && !std::exchange(has_caught_up, true)) {
         display_.Note(
             "caught up; before anything else writes these keys in the target, run flotilla copy "
             "--finish" +

@@ -32,9 +32,9 @@ const char* HintForSource(const absl::Status& status) {
 
 }  // namespace
 
-std::string_view ActivityOf(Phase phase, int64_t complete_unix_ms) {
+std::string_view ActivityOf(Phase phase, int64_t complete_unix_ms, bool is_comparing) {
   if (complete_unix_ms == 0) return "copying";
-  return phase == Phase::kScanned ? "following" : "reconciling";
+  return phase == Phase::kScanned && !is_comparing ? "following" : "reconciling";
 }
 
 int64_t LagMs(const Environment& environment, int64_t complete_unix_ms) {
@@ -97,7 +97,13 @@ void CopyDisplay::Redraw() {
 void CopyDisplay::Update(const Copier& copier) {
   MutexLock lock(mu_);
   context_.environment().out.flush();
+  if (is_second_pass_) {
+    totals_.different = earlier_totals_.different + copier.totals().different;
+    compared_keys_ = copier.totals().scanned;
+    return;
+  }
   totals_ = earlier_totals_ + copier.totals();
+  compared_keys_ = copier.compared_keys();
   phase_ = copier.phase();
   complete_unix_ms_ = copier.complete_unix_ms();
   skipped_ = copier.CountSkipped();
@@ -109,6 +115,12 @@ void CopyDisplay::BeginDatabase(uint32_t database) {
   database_ = database;
   earlier_totals_ = totals_;
   earlier_skipped_ = skipped_;
+  is_second_pass_ = false;
+}
+
+void CopyDisplay::BeginComparison() {
+  MutexLock lock(mu_);
+  is_second_pass_ = true;
 }
 
 void CopyDisplay::Note(std::string_view text) {
@@ -118,6 +130,7 @@ void CopyDisplay::Note(std::string_view text) {
 }
 
 void CopyDisplay::Key(std::string_view finding, const std::string& key, const std::string& why) {
+  if (const MutexLock lock(mu_); is_second_pass_ && finding == "skipped") return;
   if (context_.WantsSentences() && ++keys_shown_ > kKeysOnTerminal) {
     if (keys_shown_ == kKeysOnTerminal + 1) Note("there are more such keys; -o plain lists all");
     return;
@@ -141,7 +154,9 @@ std::string CopyDisplay::DescribeTotals() const {
 }
 
 std::string CopyDisplay::DescribeProgress() const {
-  const std::string activity(only_compares_ ? "comparing" : ActivityOf(phase_, complete_unix_ms_));
+  if (compared_keys_.has_value()) return "comparing: " + CountOf(*compared_keys_, "key");
+  const std::string activity(
+      only_compares_ ? "comparing" : ActivityOf(phase_, complete_unix_ms_, /*is_comparing=*/false));
   if (complete_unix_ms_ == 0) return activity + ": " + DescribeTotals();
   const std::string lag = SecondsText(LagMs(context_.environment(), complete_unix_ms_));
   if (phase_ != Phase::kScanned) return activity + ": lag " + lag + ", " + DescribeTotals();

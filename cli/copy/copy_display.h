@@ -3,6 +3,7 @@
 #define FLOTILLA_CLI_COPY_COPY_DISPLAY_H_
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <thread>
@@ -15,7 +16,7 @@
 namespace flotilla::cli::copy {
 
 // "copying", "reconciling" or "following".
-std::string_view ActivityOf(Phase phase, int64_t complete_unix_ms);
+std::string_view ActivityOf(Phase phase, int64_t complete_unix_ms, bool is_comparing);
 // The time since then, and at least 0.
 int64_t LagMs(const Environment& environment, int64_t complete_unix_ms);
 uint64_t TotalOf(const CountsByReason& counts);
@@ -36,6 +37,8 @@ class CopyDisplay {
   void Key(std::string_view finding, const std::string& key, const std::string& why);
   // Keeps the counts so far, and adds those of a new copier from now on.
   void BeginDatabase(uint32_t database);
+  // From now on, a copier checks the previous one's result, and adds only its differences.
+  void BeginComparison();
   // Ends the progress, and prints the totals as of the last Update.
   void Summarize();
 
@@ -54,6 +57,8 @@ class CopyDisplay {
   StatusLine line_ ABSL_GUARDED_BY(mu_);
   Totals totals_ ABSL_GUARDED_BY(mu_);
   Phase phase_ ABSL_GUARDED_BY(mu_) = Phase::kScanSource;
+  bool is_second_pass_ ABSL_GUARDED_BY(mu_) = false;
+  std::optional<uint64_t> compared_keys_ ABSL_GUARDED_BY(mu_);  // set during a comparison
   int64_t complete_unix_ms_ ABSL_GUARDED_BY(mu_) = 0;
   CountsByReason skipped_ ABSL_GUARDED_BY(mu_);
   uint32_t database_ = 0;

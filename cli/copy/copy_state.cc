@@ -24,6 +24,10 @@ Checkpoint ToCheckpoint(const nlohmann::json& json) {
   json.at("scanned_keys").get_to(checkpoint.scanned_keys);
   json.at("must_scan_target").get_to(checkpoint.must_scan_target);
   json.at("complete_unix_ms").get_to(checkpoint.complete_unix_ms);
+  checkpoint.target_id = json.value("target_id", uint64_t{0});
+  checkpoint.refusal = json.value("refusal", "");
+  checkpoint.is_comparing = json.value("is_comparing", false);
+  checkpoint.must_scan_after_comparison = json.value("must_scan_after_comparison", false);
   if (!json.contains("skipped_keys")) checkpoint.skipped.reset();
   for (const auto& [key, why] : json.value("skipped_keys", ReasonsByKey())) {
     checkpoint.skipped->emplace(FromBase64(key).value(), why);
@@ -66,6 +70,10 @@ std::string EncodeState(const CopyState& state) {
                          {"answered_request", state.answered_request},
                          {"run", state.run},
                          {"update", state.update}};
+  if (checkpoint.target_id != 0) json["target_id"] = checkpoint.target_id;
+  if (!checkpoint.refusal.empty()) json["refusal"] = checkpoint.refusal;
+  if (checkpoint.is_comparing) json["is_comparing"] = true;
+  if (checkpoint.must_scan_after_comparison) json["must_scan_after_comparison"] = true;
   if (checkpoint.skipped.has_value()) {
     nlohmann::json& keys = json["skipped_keys"] = nlohmann::json::object();
     for (const auto& [key, why] : *checkpoint.skipped) keys[ToBase64(key)] = why;

@@ -185,6 +185,13 @@ absl::Status EtcdConnection::Convert(const grpc::Status& status) const {
                             "revision of auth store is old", "revision in header is old"}) {
     if (absl::StrContains(text, words)) code = absl::StatusCode::kUnauthenticated;
   }
+  // Another member may serve.
+  for (const char* words : {"not supported for learner", "not capable", "corrupt cluster",
+                            "too many requests", "server stopped"}) {
+    if (absl::StrContains(text, words)) code = absl::StatusCode::kUnavailable;
+  }
+  if (code == absl::StatusCode::kInternal || code == absl::StatusCode::kCancelled)
+    code = absl::StatusCode::kUnavailable;
   if (absl::StrContains(text, "permission denied")) code = absl::StatusCode::kPermissionDenied;
   return absl::Status(
       code, "etcd at " + options_.url.endpoints[member_] + ": " + ExplainConnectError(text));

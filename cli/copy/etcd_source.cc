@@ -32,8 +32,9 @@ constexpr size_t kEtcdListKeys = 20'000;
 struct EtcdPosition {
   uint64_t cluster_id = 0;
   int64_t revision = 0;
-  // A key that exists at that revision, if one is known. A cluster that is restored or set up anew
-  // keeps its id and may pass the revision again, but is unlikely to repeat this key's revision.
+  // The latest write of a key up to that revision, if one is known. A cluster that is restored or
+  // set up anew keeps its id and may pass the revision again, but is unlikely to repeat this key's
+  // revision.
   int64_t key_revision = 0;
   std::string key{};
 
@@ -123,6 +124,7 @@ class EtcdSource final : public Source {
     }
     partial_ = position_;
     FLOTILLA_RETURN_IF_ERROR(StartWatch());
+    was_replaced_ = false;
     return Subscribed{continuity, position_.Encode()};
   }
 
@@ -156,8 +158,9 @@ class EtcdSource final : public Source {
     const etcdserverpb::Header& header = response.header();
     if (header.revision() < latest_.revision() ||
         (latest_.cluster_id() != 0 && header.cluster_id() != latest_.cluster_id())) {
-      etcd_.EndWatch();
       if (is_local) return absl::AbortedError("a member of etcd is behind the others");
+      etcd_.EndWatch();
+      was_replaced_ = true;
       return absl::DataLossError("etcd has been replaced or restored");
     }
     latest_ = header;
@@ -191,6 +194,8 @@ class EtcdSource final : public Source {
       read_keys_ = backup::NextPageSize(read_keys_, read_keys_ * row_bytes_, kEtcdReadKeys);
       return items;
     }
+    // The cache of a proxy would give the same outdated answer again.
+    if (is_local && absl::IsAborted(items.status())) return ReadSome(keys, /*is_local=*/false);
     read_keys_ = 1 + keys.size() / 8;
     const bool is_too_much =
         absl::IsResourceExhausted(items.status()) || absl::IsInvalidArgument(items.status());
@@ -233,11 +238,13 @@ class EtcdSource final : public Source {
   // Reading at the revision also rules out a watch that starts exactly at a compaction, for which
   // some releases drop a deletion.
   absl::StatusOr<Continuity> ContinuitySince(const EtcdPosition& old) {
-    if (old.cluster_id != latest_.cluster_id() || old.revision > latest_.revision()) {
+    if (was_replaced_ || old.cluster_id != latest_.cluster_id() ||
+        old.revision > latest_.revision()) {
       return Continuity::kReplaced;
     }
     if (old.key.empty()) return Continuity::kRestarted;
-    const absl::StatusOr<RangeResponse> then = Find(old.key, old.revision);
+    absl::StatusOr<RangeResponse> then = Find(old.key, old.revision);
+    if (then.ok() && then->rows().empty()) then = Find(old.key, old.key_revision);
     if (absl::StrContains(then.status().message(), "compacted")) return Continuity::kRestarted;
     FLOTILLA_RETURN_IF_ERROR(then.status());
     const bool is_same = !then->rows().empty() && then->rows(0).mod_revision() == old.key_revision;
@@ -278,7 +285,10 @@ class EtcdSource final : public Source {
       if (uses_progress_) etcd_.RequestProgress();
     }
     etcd_.LeaveMember();
-    return absl::UnavailableError("the watch on etcd has stalled");
+    return absl::UnavailableError(
+        uses_progress_ ? "etcd sends no progress notifications for the watch. A proxy such as etcd "
+                         "grpc-proxy withholds them, so name etcd's own members in --from"
+                       : "the watch on etcd has stalled");
   }
 
   void Apply(const etcdserverpb::WatchResponse& response, Changes& changes) {
@@ -291,8 +301,7 @@ class EtcdSource final : public Source {
       partial_.revision = row.mod_revision();
       if (!row.key().starts_with(range_.from)) continue;
       changes.Add(row.key());
-      if (row.key() == partial_.key) partial_.key.clear();
-      if (event.is_delete() || row.lease() != 0) continue;
+      if (event.is_delete()) continue;
       partial_.key = row.key();
       partial_.key_revision = row.mod_revision();
     }
@@ -304,6 +313,7 @@ class EtcdSource final : public Source {
   const Clock& clock_;
   EtcdConnection etcd_;
   etcdserverpb::Header latest_;
+  bool was_replaced_ = false;  // its revision may have passed the former one by now
   size_t read_keys_ = 8;
   size_t row_bytes_ = 64 << 10;  // on average, in the latest read
   bool uses_progress_ = false;

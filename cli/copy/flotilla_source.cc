@@ -6,17 +6,16 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
 #include "backup/hint.h"
 #include "base/decimal.h"
 #include "base/status_macros.h"
+#include "cli/copy/cluster_nodes.h"
 #include "cli/copy/flotilla_store.h"
 #include "cli/io/context.h"
 #include "cli/io/database_clients.h"
-#include "client/shell/grpc_cluster.h"
-#include "client/shell/grpc_connection.h"
+#include "cli/io/text_encoding.h"
 #include "flotilla/client.h"
-#include "flotilla/v1/cluster_service.grpc.pb.h"
 
 namespace flotilla::cli::copy {
 
@@ -26,63 +25,6 @@ namespace {
 absl::Status AtSource(const absl::Status& status) {
   return absl::Status(status.code(), absl::StrCat("the source: ", status.message()));
 }
-
-// Asks the source's nodes about their cluster.
-class SourceNodes {
- public:
-  SourceNodes(std::vector<std::string> endpoints, client::Login login, Millis timeout)
-      : given_(std::move(endpoints)), known_(given_), login_(std::move(login)), timeout_(timeout) {}
-
-  // Asks any node, on a connection that it keeps.
-  absl::StatusOr<uint64_t> ReadId() {
-    absl::StatusOr<uint64_t> id;
-    for (size_t tried = 0; tried < known_.size() && !(id = ReadFromOne()).ok(); ++tried) {
-      channel_.reset();
-      ++turn_;
-      if (absl::IsUnauthenticated(id.status())) {
-        return login_.RenewSince(login_.generation()) ? ReadId() : id;
-      }
-    }
-    return id;
-  }
-
-  absl::StatusOr<ClusterStatus> Describe() const {
-    ClusterStatus cluster = client::AskAllNodes(known_, login_, timeout_ / 4);
-    if (cluster.shards().empty()) return absl::UnavailableError("the source reports no shards");
-    return cluster;
-  }
-
-  std::string endpoints() const { return absl::StrJoin(given_, ","); }
-
- private:
-  absl::StatusOr<uint64_t> ReadFromOne() {
-    if (channel_ == nullptr) {
-      target_ = client::AwaitTargets({known_[turn_ % known_.size()]}, timeout_, timeout_).front();
-      channel_ = client::Dial(target_, login_);
-    }
-    grpc::ClientContext context;
-    context.set_deadline(std::chrono::system_clock::now() + timeout_ / 2);
-    login_.Sign(context);
-    v1::GetShardMapResponse map;
-    const grpc::Status status = v1::ClusterService::Stub(channel_).GetShardMap(&context, {}, &map);
-    if (!status.ok()) return AtSource(ClusterError(client::TakeFailure(status, target_)));
-    if (map.cluster_id() == 0) return absl::UnavailableError("the source is still starting");
-    known_ = given_;
-    for (const v1::Node& node : map.nodes()) {
-      if (std::ranges::count(known_, node.client_address()) == 0)
-        known_.push_back(node.client_address());
-    }
-    return map.cluster_id();
-  }
-
-  const std::vector<std::string> given_;
-  std::vector<std::string> known_;
-  const client::Login login_;
-  const Millis timeout_;
-  size_t turn_ = 0;
-  DialTarget target_;
-  std::shared_ptr<grpc::Channel> channel_;
-};
 
 class FlotillaSource final : public Source {
  public:
@@ -107,21 +49,29 @@ class FlotillaSource final : public Source {
     Unsubscribe();
     FLOTILLA_RETURN_IF_ERROR(Connect());
     const bool is_same = position.starts_with(PositionStem());
+    Continuity continuity = position.empty() ? Continuity::kMissed : Continuity::kReplaced;
     if (is_same) {
       const Status resumed = Resume(position.substr(PositionStem().size()));
-      if (resumed.ok()) return Subscribed{Continuity::kResumed, position};
-      if (resumed.reason() != reason::kCompacted) return AtSource(ClusterError(resumed));
+      if (resumed.ok() && (reports_changes() || !HaveAllNodesRestarted()))
+        return Subscribed{Continuity::kResumed, position};
+      if (!resumed.ok() && resumed.reason() != reason::kCompacted)
+        return AtSource(ClusterError(resumed));
+      FLOTILLA_ASSIGN_OR_RETURN(continuity, ContinuityWithoutHistory());
     }
+    if (continuity != Continuity::kMissed) latest_put_ = Entry();
     FLOTILLA_RETURN_IF_ERROR(AtSource(ClusterError(StartWatch(""))));
     serving_at_ = clock_.Now();
-    const bool is_other = !is_same && !position.empty();
-    return Subscribed{is_other ? Continuity::kReplaced : Continuity::kMissed, EncodePosition()};
+    return Subscribed{continuity, EncodePosition()};
   }
 
   bool subscribed() const override { return is_subscribed_; }
   // Only database 0 has watches.
   bool reports_changes() const override { return own_database() == 0; }
   std::vector<Omission> omissions() const override { return omissions_; }
+  // The nodes do not count them. Without a watch, the target lacks those of a whole scan.
+  absl::StatusOr<uint64_t> MostDeletedSinceRestart() override {
+    return reports_changes() ? 0 : UINT64_MAX;
+  }
   void RefreshOmissions() override { next_search_ = MonoTime(); }
   bool has_unreadable_databases() const override {
     return clients_.has_value() && clients_->has_denied();
@@ -169,15 +119,45 @@ class FlotillaSource final : public Source {
 
   std::string EncodePosition() const {
     const WallTime serving = clock_.WallNow() - (clock_.Now() - serving_at_);
-    return absl::StrCat(PositionStem(), serving.time_since_epoch() / Millis(1), " ", cursor_);
+    return absl::StrCat(PositionStem(), serving.time_since_epoch() / Millis(1), ":",
+                        latest_put_.version, ":", ToBase64(latest_put_.key), " ", cursor_);
   }
 
   // `rest` is a position without its stem.
   Status Resume(const std::string& rest) {
     const size_t space = rest.find(' ');
-    const WallTime serving(Millis(ParseNumber<int64_t>(rest.substr(0, space)).value_or(0)));
+    std::vector<std::string> fields = absl::StrSplit(rest.substr(0, space), ':');
+    fields.resize(3);  // release 0.4.0 wrote only the first
+    latest_put_ = {.key = FromBase64(fields[2]).value_or(""),
+                   .version = ParseNumber<uint64_t>(fields[1]).value_or(0)};
+    const WallTime serving(Millis(ParseNumber<int64_t>(fields[0]).value_or(0)));
     serving_at_ = clock_.Now() - std::chrono::abs(clock_.WallNow() - serving);
     return StartWatch(rest.substr(space + 1));
+  }
+
+  absl::StatusOr<Continuity> ContinuityWithoutHistory() {
+    if (!latest_put_.key.empty()) {
+      const auto got = client_->BatchGet({latest_put_.key});
+      if (!got.ok()) return AtSource(ClusterError(got.status()));
+      if (const std::optional<Entry>& now = got->entries[0];
+          now.has_value() && now->version <= latest_put_.version) {
+        return now->version < latest_put_.version ? Continuity::kReplaced : Continuity::kMissed;
+      }
+    }
+    return HaveAllNodesRestarted() ? Continuity::kRestarted : Continuity::kMissed;
+  }
+
+  // A cluster whose disks were put back to older snapshots keeps its id, but restarts all nodes.
+  bool HaveAllNodesRestarted() const {
+    return std::ranges::none_of(nodes_.Describe().nodes, [this](const NodeStatus& node) {
+      return node.resources.has_value() && !HasStartedInGap(node);
+    });
+  }
+
+  bool HasStartedInGap(const NodeStatus& node) const {
+    const auto seconds = (clock_.Now() - serving_at_) / std::chrono::seconds(1);
+    return node.resources.has_value() &&
+           std::cmp_less_equal(node.resources->uptime_seconds, seconds);
   }
 
   // Called whenever the source has answered. A gap between two calls may be the copier's own
@@ -186,12 +166,10 @@ class FlotillaSource final : public Source {
     constexpr Millis kHarmlessGap{2000};
     bool has_restarted = false;
     if (serving_at - serving_at_ > kHarmlessGap) {
-      FLOTILLA_ASSIGN_OR_RETURN(const ClusterStatus cluster, nodes_.Describe());
-      const auto seconds = (clock_.Now() - serving_at_) / std::chrono::seconds(1);
-      has_restarted = std::ranges::any_of(cluster.nodes, [&](const NodeStatus& node) {
-        return node.resources.has_value() &&
-               std::cmp_less_equal(node.resources->uptime_seconds, seconds);
-      });
+      const ClusterStatus cluster = nodes_.Describe();
+      if (cluster.shards().empty()) return absl::UnavailableError("the source reports no shards");
+      has_restarted = std::ranges::any_of(
+          cluster.nodes, [this](const NodeStatus& node) { return HasStartedInGap(node); });
       // The wait for a silent node would otherwise be the next gap.
       if (AllShardsHaveLeaders(cluster)) serving_at = clock_.Now();
     }
@@ -199,8 +177,13 @@ class FlotillaSource final : public Source {
     return has_restarted;
   }
 
+  absl::StatusOr<uint64_t> ReadId() {
+    absl::StatusOr<uint64_t> id = nodes_.ReadId();
+    return id.ok() ? id : AtSource(id.status());
+  }
+
   absl::Status Connect() {
-    FLOTILLA_ASSIGN_OR_RETURN(const uint64_t id, nodes_.ReadId());
+    FLOTILLA_ASSIGN_OR_RETURN(const uint64_t id, ReadId());
     if (id == target_id_) {
       return backup::WithHint(
           absl::InvalidArgumentError("the source and the target are the same cluster"),
@@ -225,10 +208,19 @@ class FlotillaSource final : public Source {
 
   // The client moves on to a restored cluster without notice, and takes any other for an outage.
   absl::Status Confirm(const absl::Status& read) {
-    FLOTILLA_ASSIGN_OR_RETURN(const uint64_t id, nodes_.ReadId());
-    if (id == id_) return AtSource(read);
-    Unsubscribe();
-    return absl::DataLossError("another cluster has taken the source's place");
+    FLOTILLA_ASSIGN_OR_RETURN(const uint64_t id, ReadId());
+    if (id != id_) {
+      Unsubscribe();
+      return absl::DataLossError("another cluster has taken the source's place");
+    }
+    if (!read.ok() || !is_subscribed_ || reports_changes()) return AtSource(read);
+    // Without a watch, only a gap between two reads shows an outage.
+    if (clock_.Now() - serving_at_ > Millis(500) && HaveAllNodesRestarted()) {
+      Unsubscribe();
+      return absl::DataLossError("all nodes of the source have restarted");
+    }
+    serving_at_ = clock_.Now();
+    return absl::OkStatus();
   }
   template <typename T>
   absl::StatusOr<T> Confirm(absl::StatusOr<T> result) {
@@ -281,7 +273,11 @@ class FlotillaSource final : public Source {
 
   // `before` precedes the moment that the batch's lag refers to.
   void Collect(const WatchBatch& batch, MonoTime before) {
-    for (const WatchEvent& event : batch.events) collected_.Add(event.entry.key);
+    for (const WatchEvent& event : batch.events) {
+      collected_.Add(event.entry.key);
+      if (event.type == WatchEvent::Type::kPut)
+        latest_put_ = {.key = event.entry.key, .version = event.entry.version};
+    }
     cursor_ = batch.cursor;
     if (batch.lag.has_value()) collected_.complete_at = before - *batch.lag;
   }
@@ -289,7 +285,7 @@ class FlotillaSource final : public Source {
   const SourceOptions options_;
   const uint64_t target_id_;
   const Clock& clock_;
-  SourceNodes nodes_;
+  ClusterNodes nodes_;
   uint64_t id_ = 0;  // of the cluster that client_ was made for
   std::optional<DatabaseClients> clients_;
   KvClient* client_ = nullptr;
@@ -299,6 +295,7 @@ class FlotillaSource final : public Source {
   Changes collected_;
   std::string cursor_;   // after the collected changes
   MonoTime serving_at_;  // Poll has reported all outages before this time
+  Entry latest_put_;     // only its key and version
   std::vector<Omission> omissions_;
   MonoTime next_search_;
 };

@@ -113,6 +113,11 @@ absl::Status Follower::Step(Copier& copier) {
   }
   // A source that has never answered leaves no state behind.
   if (!is_established_ && copier.checkpoint().position.empty()) return copier.Step();
+  // A refusal is reported only once it is stored, so that it outlasts a restart.
+  if (copier.has_refused()) {
+    FLOTILLA_RETURN_IF_ERROR(Save(copier));
+    return is_finished_ ? absl::OkStatus() : copier.Step();
+  }
   absl::Status saved;
   if (!saved_at_.has_value() || clock_.Now() - *saved_at_ >= kSaveInterval || HasCaughtUp(copier)) {
     FLOTILLA_ASSIGN_OR_RETURN(const StoredCopy stored, LoadOwn());
@@ -121,8 +126,11 @@ absl::Status Follower::Step(Copier& copier) {
     if (!is_established_ || !IsTargetFull(saved)) FLOTILLA_RETURN_IF_ERROR(saved);
     if (is_finished_) return absl::OkStatus();
   }
+  const int64_t complete_before = copier.complete_unix_ms();
   absl::Status status = copier.Step();
-  error_ = StdView(status.message());
+  if (copier.has_refused()) return absl::OkStatus();
+  if (!status.ok() || copier.complete_unix_ms() > complete_before)
+    error_ = StdView(status.message());
   status.Update(saved);
   return status;
 }
@@ -138,27 +146,28 @@ absl::StatusOr<StoredCopy> Follower::LoadOwn() {
 }
 
 bool Follower::HasCaughtUp(const Copier& copier) const {
-  return request_ != 0 && copier.phase() == Phase::kScanned &&
-         copier.IsCompleteAt(request_seen_at_);
+  return request_ != 0 && copier.IsVerifiedAt(request_seen_at_);
 }
 
-absl::Status Follower::Save(const Copier& copier) {
+absl::Status Follower::Save(Copier& copier) {
   FLOTILLA_ASSIGN_OR_RETURN(const StoredCopy stored, LoadOwn());
   return Replace(stored, copier);
 }
 
-absl::Status Follower::Replace(const StoredCopy& stored, const Copier& copier) {
+absl::Status Follower::Replace(const StoredCopy& stored, Copier& copier) {
   if (is_finished_) return absl::OkStatus();
+  FLOTILLA_ASSIGN_OR_RETURN(const uint64_t target_id, options_.read_target_id());
+  copier.SetTargetId(target_id);
   const uint64_t request = stored.request.has_value() ? stored.request->created_version : 0;
-  if (std::exchange(request_, request) != request) {
+  if (std::exchange(request_, request) != request && request != 0) {
     request_seen_at_ = clock_.Now();
-    copier.RefreshOmissions();
+    copier.Verify(request_seen_at_);
   }
   CopyState state{.source = options_.source,
                   .excluded = options_.excluded,
                   .checkpoint = copier.checkpoint(),
                   .skipped = copier.CountSkipped(),
-                  .error = error_,
+                  .error = copier.has_refused() ? "" : error_,
                   .run = run_,
                   .update = updates_ + 1};
   Transaction update;

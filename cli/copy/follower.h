@@ -27,6 +27,7 @@ class Follower {
     bool may_replace = false;  // a new copy may begin on existing keys
     bool allow_skipped = false;
     std::function<void(std::string_view text)> on_note;
+    std::function<absl::StatusOr<uint64_t>()> read_target_id;
   };
 
   // The references outlive the follower. `target` works in database 0, where the state is.
@@ -41,7 +42,7 @@ class Follower {
   absl::StatusOr<Checkpoint> Begin(KvClient& data);
   // Runs one step of the copier. It may be repeated after an error, except kFailedPrecondition.
   absl::Status Step(Copier& copier);
-  absl::Status Save(const Copier& copier);
+  absl::Status Save(Copier& copier);
 
   // A write with this timeout ends before another copier can begin.
   Millis time_left() const { return lock_.has_value() ? lock_->lease().TimeLeft() : Millis(0); }
@@ -56,7 +57,7 @@ class Follower {
   absl::StatusOr<std::string> FirstKey(KvClient& data) const;
   // Fails if somebody else has changed the state, except to finish the copy.
   absl::StatusOr<StoredCopy> LoadOwn();
-  absl::Status Replace(const StoredCopy& stored, const Copier& copier);
+  absl::Status Replace(const StoredCopy& stored, Copier& copier);
   bool HasCaughtUp(const Copier& copier) const;
 
   KvClient& target_;
@@ -68,8 +69,8 @@ class Follower {
   uint64_t first_version_ = 0;        // of the state that this run began with
   uint64_t updates_ = 0;              // that are known to have succeeded
   std::optional<MonoTime> saved_at_;  // unset: the state must be saved before the next write
-  std::string error_;
-  uint64_t request_ = 0;  // the token of the request to finish, if there is one
+  std::string error_;                 // stays until the copy has advanced
+  uint64_t request_ = 0;              // the token of the request to finish, if there is one
   MonoTime request_seen_at_;
   bool is_established_ = false;
   bool is_finished_ = false;

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "absl/hash/hash.h"
+#include "backup/key_writer.h"
 #include "base/check.h"
 #include "base/status_macros.h"
 #include "kv/redis/collections/members.h"
@@ -13,6 +14,9 @@
 namespace flotilla::cli::copy {
 
 namespace {
+
+constexpr const char* kTtlDifference = "TTL";
+constexpr Millis kLateExpiry{60'000};
 
 struct Measured {
   uint64_t digest = 0;  // of a collection's elements
@@ -67,6 +71,15 @@ absl::StatusOr<Measured> Measure(Store& store, const std::string& key, const Ite
 bool ExpireTogether(const Item& a, const Item& b, Millis tolerance) {
   if (!a.expiry.has_value() || !b.expiry.has_value()) return a.expiry == b.expiry;
   return std::chrono::abs(*a.expiry - *b.expiry) <= tolerance;
+}
+
+KeyResult::Severity SeverityOf(std::string_view difference, const Item& wanted, const Item& found,
+                               bool is_disposable) {
+  using enum KeyResult::Severity;
+  if (!found.has_data()) return wanted.expiry.has_value() ? kMinor : kMissing;
+  if (!wanted.has_data()) return is_disposable ? kMinor : kConflict;
+  const bool are_streams = wanted.type == kv::ValueType::kStream && found.type == wanted.type;
+  return difference == kTtlDifference || are_streams ? kMinor : kConflict;
 }
 
 }  // namespace
@@ -133,6 +146,11 @@ absl::StatusOr<KeyResult> KeySync::Sync(const std::string& key, Item wanted, con
     FLOTILLA_RETURN_IF_ERROR(sides_.writer.Delete(key));
     result.action = KeyResult::Action::kDeleted;
   } else if (!is_ending(wanted) || !is_ending(found)) {
+    // A source may report an expiry late, and a killed copier leaves its temporary key behind.
+    const bool is_disposable =
+        found.expiry.has_value() &&
+        (TimeUntil(sides_.clock, *found.expiry) < kLateExpiry || backup::IsTemporaryKey(key));
+    result.severity = SeverityOf(difference, wanted, found, is_disposable);
     result.difference = std::move(difference);
   }
   return result;
@@ -149,11 +167,11 @@ absl::StatusOr<std::string> KeySync::Compare(const std::string& key, Item& wante
   if (!found.has_data()) return "leased in the target";
   if (wanted.type != found.type) return "type";
   if (wanted.value != found.value) return "value";
-  if (!ExpireTogether(wanted, found, tolerance)) return "TTL";
   FLOTILLA_ASSIGN_OR_RETURN(const Measured theirs,
                             Measure(sides_.target, key, found, sides_.limits));
-  if (ours.digest == theirs.digest) return "";
-  return wanted.type == kv::ValueType::kHash ? "fields" : "elements";
+  if (ours.digest != theirs.digest)
+    return wanted.type == kv::ValueType::kHash ? "fields" : "elements";
+  return ExpireTogether(wanted, found, tolerance) ? "" : kTtlDifference;
 }
 
 }  // namespace flotilla::cli::copy

@@ -12,6 +12,12 @@
 
 namespace flotilla::cli::copy {
 
+// A copy's TTL starts when its write arrives, so it ends a little late. These are the deviations
+// that are left alone after a change, left alone in a scan, and not reported as differences.
+inline constexpr Millis kChangeTolerance{10};
+inline constexpr Millis kScanTolerance{1000};
+inline constexpr Millis kReportTolerance{5000};
+
 // What may be done to the target.
 struct Allowed {
   bool create = false;
@@ -21,9 +27,15 @@ struct Allowed {
 
 struct KeyResult {
   enum class Action : uint8_t { kNone, kWritten, kDeleted };
+  enum class Severity : uint8_t {
+    kMinor,     // expiry or XSETID can explain it, which a source need not report
+    kMissing,   // the target lacks the key
+    kConflict,  // the target has data that the source lacks
+  };
   Action action = Action::kNone;
   std::string difference{};  // how the sides still differ, if they do
-  std::string skipped{};     // why the key cannot be copied in full, if it cannot
+  Severity severity = Severity::kMinor;
+  std::string skipped{};  // why the key cannot be copied in full, if it cannot
 };
 
 struct SyncedKeys {

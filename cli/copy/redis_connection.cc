@@ -174,6 +174,11 @@ absl::StatusOr<Reply> RedisConnection::Receive(const RespReader::Sink& sink) {
   return reply;
 }
 
+void RedisConnection::StopWaiting() {
+  output_.clear();
+  (void)BIO_socket_nbio(static_cast<int>(BIO_get_fd(stream_, nullptr)), 1);
+}
+
 absl::StatusOr<Reply> RedisConnection::Call(const RedisCommand& command) {
   Queue(command);
   FLOTILLA_ASSIGN_OR_RETURN(Reply reply, Receive());

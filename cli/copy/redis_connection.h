@@ -32,6 +32,8 @@ class RedisConnection {
   // Sends what is queued, and returns the next reply, which may be an error reply. The connection
   // is unusable after a failure.
   absl::StatusOr<Reply> Receive(const RespReader::Sink& sink = nullptr);
+  // From now on, Receive fails unless the reply has arrived already.
+  void StopWaiting();
   // Runs one command, and fails on an error reply.
   absl::StatusOr<Reply> Call(const RedisCommand& command);
   // Converts an error reply.

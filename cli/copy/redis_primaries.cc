@@ -1,6 +1,7 @@
 #include "cli/copy/redis_primaries.h"
 
 #include <algorithm>
+#include <set>
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
@@ -38,7 +39,15 @@ absl::StatusOr<std::vector<RedisMember>> ListMembers(RedisConnection& connection
 }
 
 absl::Status PrimariesChanged() {
-  return absl::UnavailableError("the primaries of the Redis cluster have changed");
+  return absl::AbortedError("the primaries of the Redis cluster have changed");
+}
+
+// Only a node's own line shows the slots that it is moving.
+absl::StatusOr<RedisMember> DescribeSelf(RedisConnection& connection) {
+  FLOTILLA_ASSIGN_OR_RETURN(std::vector<RedisMember> members, ListMembers(connection));
+  const auto self = std::ranges::find_if(members, &RedisMember::is_myself);
+  if (self == members.end()) return PrimariesChanged();
+  return std::move(*self);
 }
 
 }  // namespace
@@ -91,9 +100,8 @@ absl::StatusOr<std::vector<Reply>> RedisPrimaries::Run(const std::vector<Request
                                                        const RespReader::Sink& sink) {
   constexpr int kMaxRedirections = 100;
   std::vector<Route> routes;
-  for (size_t i = 0; i < requests.size(); ++i) {
-    routes.push_back({i, owners_.empty() ? 0 : owners_[sharding::SlotOf(requests[i].key).value]});
-  }
+  routes.reserve(requests.size());
+  for (size_t i = 0; i < requests.size(); ++i) routes.push_back({i, OwnerOf(requests[i].key)});
   std::vector<Reply> replies(requests.size());
   for (int round = 0; !routes.empty(); ++round) {
     if (round > kMaxRedirections) return absl::UnavailableError("Redis keeps redirecting a key");
@@ -104,6 +112,7 @@ absl::StatusOr<std::vector<Reply>> RedisPrimaries::Run(const std::vector<Request
     for (const Route& route : std::exchange(routes, {})) {
       RedisConnection& connection = *nodes_[route.node].connection;
       Reply& reply = replies[route.request];
+      if (route.request == 0) answering_node_ = route.node;
       FLOTILLA_ASSIGN_OR_RETURN(reply, connection.Receive(sink));
       if (route.is_asking && !reply.is_error()) {
         FLOTILLA_ASSIGN_OR_RETURN(reply, connection.Receive(sink));
@@ -135,6 +144,32 @@ absl::StatusOr<RedisPrimaries::Route> RedisPrimaries::Redirect(const Route& rout
   return PrimariesChanged();
 }
 
+size_t RedisPrimaries::OwnerOf(std::string_view key) const {
+  return owners_.empty() ? 0 : owners_[sharding::SlotOf(key).value];
+}
+
+absl::StatusOr<std::vector<std::string>> RedisPrimaries::FindImported(Keys keys) {
+  std::vector<std::string> found;
+  for (const Node& node : nodes_) {
+    FLOTILLA_ASSIGN_OR_RETURN(const RedisMember self, DescribeSelf(*node.connection));
+    std::set<uint16_t> imported;
+    for (const std::string_view word : self.slots) {
+      // The form is [SLOT-<-NODE].
+      if (const size_t arrow = word.find("-<-"); arrow != std::string_view::npos)
+        imported.insert(ParseNumber<uint16_t>(word.substr(1, arrow - 1)).value_or(0));
+    }
+    for (const std::string& key : keys) {
+      if (!imported.contains(sharding::SlotOf(key).value)) continue;
+      FLOTILLA_RETURN_IF_ERROR(node.connection->Call({"ASKING"}).status());
+      node.connection->Queue({"TYPE", key});
+      FLOTILLA_ASSIGN_OR_RETURN(const Reply type, node.connection->Receive());
+      // After an error, it is unknown whether the node has the key.
+      if (type.text != "none") found.push_back(key);
+    }
+  }
+  return found;
+}
+
 absl::Status RedisPrimaries::CheckMembers() {
   if (owners_.empty()) return absl::OkStatus();
   // A primary that is cut off from the others does not know that it has been replaced, so this asks
@@ -155,10 +190,9 @@ absl::Status RedisPrimaries::CheckMembers() {
 absl::StatusOr<bool> RedisPrimaries::HaveSlotsMoved() {
   if (owners_.empty()) return false;
   for (const Node& node : nodes_) {
-    FLOTILLA_ASSIGN_OR_RETURN(const auto members, ListMembers(*node.connection));
-    const auto self = std::ranges::find_if(members, &RedisMember::is_myself);
-    if (self == members.end() || self->slots != node.member.slots) return true;
-    if (!self->slots.empty() && self->slots.back().starts_with('[')) return true;
+    FLOTILLA_ASSIGN_OR_RETURN(const RedisMember self, DescribeSelf(*node.connection));
+    if (self.slots != node.member.slots) return true;
+    if (!self.slots.empty() && self.slots.back().starts_with('[')) return true;
   }
   return false;
 }

@@ -50,6 +50,12 @@ class RedisPrimaries {
   // an absent key are returned as replies.
   absl::StatusOr<std::vector<Reply>> Run(const std::vector<Request>& requests,
                                          const RespReader::Sink& sink = nullptr);
+  // The node that answered the first request of the latest Run.
+  size_t answering_node() const { return answering_node_; }
+  // The node that is asked first for this key.
+  size_t OwnerOf(std::string_view key) const;
+  // Returns those of the keys that a node has while it imports their slot.
+  absl::StatusOr<std::vector<std::string>> FindImported(Keys keys);
   // Fails if the cluster has other primaries by now.
   absl::Status CheckMembers();
   // Whether a slot is moving, or has another owner than at the start.
@@ -69,6 +75,7 @@ class RedisPrimaries {
   std::vector<size_t> owners_;  // by slot; empty outside a cluster
   std::string run_ids_;
   size_t checks_ = 0;
+  size_t answering_node_ = 0;
 };
 
 }  // namespace flotilla::cli::copy

@@ -1,6 +1,7 @@
 #include "cli/copy/redis_source.h"
 
 #include <algorithm>
+#include <iterator>
 #include <map>
 #include <thread>
 #include <utility>
@@ -11,6 +12,7 @@
 #include "base/decimal.h"
 #include "base/status_macros.h"
 #include "cli/copy/redis_primaries.h"
+#include "cli/io/context.h"
 
 namespace flotilla::cli::copy {
 
@@ -35,6 +37,14 @@ backup::CollectionReader ReaderOf(const std::string& key, kv::ValueType type, It
   return backup::CollectionReader(key, type, kind == Item::Kind::kCollection ? 20'000 : 1);
 }
 
+std::vector<std::string> AbsentOf(Keys keys, const std::vector<Item>& items) {
+  std::vector<std::string> absent;
+  for (size_t i = 0; i < items.size(); ++i) {
+    if (items[i].kind == Item::Kind::kAbsent) absent.push_back(keys[i]);
+  }
+  return absent;
+}
+
 std::string PatternOf(std::string_view prefix) {
   std::string pattern;
   for (const char c : prefix) pattern.append({'\\', c});
@@ -47,6 +57,39 @@ uint64_t NumberAfter(std::string_view line, std::string_view label) {
   if (start == std::string_view::npos) return 0;
   line.remove_prefix(start + label.size());
   return ParseNumber<uint64_t>(line.substr(0, line.find(','))).value_or(0);
+}
+
+// The server counts its changes only until it saves a snapshot.
+uint64_t ChangesSinceStart(std::string_view info) {
+  const auto number = [&](const char* name) {
+    return ParseNumber<uint64_t>(InfoField(info, name)).value_or(0);
+  };
+  const uint64_t started = number("server_time_usec") / 1'000'000 - number("uptime_in_seconds");
+  const bool has_saved = InfoField(info, "rdb_saves").empty()
+                             ? number("rdb_last_save_time") > started + 1
+                             : number("rdb_saves") != 0;
+  if (has_saved) return UINT32_MAX;
+  return number("rdb_changes_since_last_save") + number("expired_keys") + number("evicted_keys");
+}
+
+// A server that has shut down may have reported deletions just before.
+uint64_t CountReceivedKeys(RedisConnection& feed) {
+  constexpr int kMaxMessages = 10'000;
+  feed.StopWaiting();
+  uint64_t keys = 0;
+  for (int count = 0; count < kMaxMessages; ++count) {
+    const absl::StatusOr<Reply> message = feed.Receive();
+    if (!message.ok()) break;
+    if (message->elements.size() == 3) keys += message->elements[2].elements.size();
+  }
+  return keys;
+}
+
+absl::Status StrayKey(const std::string& key) {
+  return absl::AbortedError(
+      "a Redis node has the key " + Quoted(key) +
+      ", but the owner of its slot does not redirect to it. If this lasts, run redis-cli --cluster "
+      "fix with --cluster-search-multiple-owners");
 }
 
 // Redis expires keys by its wall clock, so a jump of that clock changes all their TTLs.
@@ -83,7 +126,10 @@ class RedisSource final : public Source {
 
   absl::StatusOr<KeyPage> List(const std::string& cursor) override {
     FLOTILLA_RETURN_IF_ERROR(Connect());
-    return CloseOnError(ScanPage(cursor));
+    const size_t node = ParseNumber<size_t>(cursor.substr(0, cursor.find(' '))).value_or(0);
+    FLOTILLA_ASSIGN_OR_RETURN(KeyPage page, CloseOnError(ScanPage(node, cursor)));
+    FLOTILLA_RETURN_IF_ERROR(CheckServed(node, cursor, page.keys));
+    return page;
   }
 
   absl::StatusOr<std::vector<Item>> Read(Keys keys) override {
@@ -91,30 +137,36 @@ class RedisSource final : public Source {
                               Classify(keys.first(std::min(keys.size(), kRedisReadKeys))));
     FLOTILLA_RETURN_IF_ERROR(LimitSizes(keys, items));
     FLOTILLA_RETURN_IF_ERROR(Fetch(keys, items));
+    FLOTILLA_RETURN_IF_ERROR(ConfirmAbsent(AbsentOf(keys, items)));
     return items;
   }
 
   absl::Status ReadElements(const std::string& key, kv::ValueType type,
                             const ElementVisitor& visit) override {
     if (type == kv::ValueType::kList) return ReadList(key, visit);
-    const auto run = [&](const Commands& commands) {
+    std::optional<size_t> node;
+    const auto run = [&](const Commands& commands) -> absl::StatusOr<std::vector<Reply>> {
       Requests requests;
       AddRequests(key, commands, requests);
-      return Run(requests);
+      FLOTILLA_ASSIGN_OR_RETURN(std::vector<Reply> replies, Run(requests));
+      // A cursor has no meaning on another node.
+      if (node.value_or(primaries_->answering_node()) != primaries_->answering_node())
+        return absl::AbortedError("a large collection has moved to another node while it was read");
+      node = primaries_->answering_node();
+      return replies;
     };
     return ReaderOf(key, type, Item::Kind::kLargeCollection).ReadRest(run, visit);
   }
 
   absl::StatusOr<std::vector<std::string>> FindAbsent(Keys keys) override {
     FLOTILLA_ASSIGN_OR_RETURN(const std::vector<Item> items, Classify(keys));
-    std::vector<std::string> absent;
-    for (size_t i = 0; i < keys.size(); ++i) {
-      if (items[i].kind == Item::Kind::kAbsent) absent.push_back(keys[i]);
-    }
+    std::vector<std::string> absent = AbsentOf(keys, items);
+    FLOTILLA_RETURN_IF_ERROR(ConfirmAbsent(absent));
     return absent;
   }
 
-  // Redis keeps no history, so a position only identifies the database and the server processes.
+  // Redis keeps no history, so a position only identifies the database, the server processes, and
+  // their replication ids, which change when a server takes over another's data.
   absl::StatusOr<Subscribed> Subscribe(const std::string& position) override {
     Close();
     is_following_ = true;
@@ -126,10 +178,12 @@ class RedisSource final : public Source {
       feeds_.push_back(std::move(feed));
     }
     FLOTILLA_ASSIGN_OR_RETURN(swaps_, CloseOnError(CountSwaps()));
-    if (position.empty() || position == identity_)
-      return Subscribed{Continuity::kMissed, identity_};
+    const std::string now = identity_ + replication_ids_;
+    // Release 0.4.0 stored no replication ids.
+    if (position.empty() || position == now || position == identity_)
+      return Subscribed{Continuity::kMissed, now};
     const bool is_same_database = position.starts_with(database_);
-    return Subscribed{is_same_database ? Continuity::kRestarted : Continuity::kReplaced, identity_};
+    return Subscribed{is_same_database ? Continuity::kRestarted : Continuity::kReplaced, now};
   }
 
   bool subscribed() const override { return !feeds_.empty(); }
@@ -140,6 +194,16 @@ class RedisSource final : public Source {
   }
 
   std::vector<Omission> omissions() const override { return omissions_; }
+
+  absl::StatusOr<uint64_t> MostDeletedSinceRestart() override {
+    FLOTILLA_RETURN_IF_ERROR(Connect());
+    uint64_t changes = unapplied_changes_;
+    for (const RedisPrimaries::Node& node : primaries_->nodes()) {
+      FLOTILLA_ASSIGN_OR_RETURN(const Reply info, CloseOnError(node.connection->Call({"INFO"})));
+      changes += ChangesSinceStart(info.text);
+    }
+    return changes;
+  }
 
  private:
   using Requests = std::vector<RedisPrimaries::Request>;
@@ -182,12 +246,13 @@ class RedisSource final : public Source {
     // The next connection would not notice the slots that have moved so far.
     if (primaries_.has_value() && !discovered_.empty()) has_left_cluster_ = true;
     primaries_.reset();
+    for (const auto& feed : feeds_) unapplied_changes_ += CountReceivedKeys(*feed);
     feeds_.clear();
     unanswered_pings_ = 0;
   }
 
-  template <typename T>
-  absl::StatusOr<T> CloseOnError(absl::StatusOr<T> result) {
+  template <typename Result>
+  Result CloseOnError(Result result) {
     if (!result.ok()) Close();
     return result;
   }
@@ -212,16 +277,20 @@ class RedisSource final : public Source {
   // Checks the servers' roles, and notes what they hold besides the keys that can be listed.
   absl::Status Inspect() {
     std::vector<Omission> found;
+    replication_ids_.clear();
     for (const RedisPrimaries::Node& node : primaries_->nodes()) {
       const MonoTime asked = clock_.Now();
       FLOTILLA_ASSIGN_OR_RETURN(const Reply info, node.connection->Call({"INFO"}));
       has_clock_jumped_ |= clocks_[node.member.endpoint].HasJumped(info.text, asked, clock_.Now());
+      replication_ids_ += InfoField(info.text, "master_replid");
       // A replica cannot say how far behind it is.
       if (InfoField(info.text, "role") != "master" &&
           (is_following_ || InfoField(info.text, "master_link_status") != "up")) {
-        return backup::WithHint(
-            absl::UnavailableError("Redis at " + node.member.endpoint + " is not a primary"),
-            "name the primary in --from, or all servers with commas");
+        const std::string why = "Redis at " + node.member.endpoint + " is not a primary";
+        // The other nodes of a cluster will hear of that soon.
+        if (primaries_->is_cluster()) return absl::AbortedError(why);
+        return backup::WithHint(absl::UnavailableError(why),
+                                "name the primary in --from, or all servers with commas");
       }
       for (const absl::string_view line : absl::StrSplit(info.text, "\r\n")) {
         if (StdView(line).starts_with("db")) NoteDatabase(StdView(line), found);
@@ -268,10 +337,8 @@ class RedisSource final : public Source {
   }
 
   // The cursor is a node's index and that node's own cursor.
-  absl::StatusOr<KeyPage> ScanPage(const std::string& cursor) {
-    const size_t space = cursor.find(' ');
-    size_t node = ParseNumber<size_t>(cursor.substr(0, space)).value_or(0);
-    const std::string from = cursor.empty() ? "0" : cursor.substr(space + 1);
+  absl::StatusOr<KeyPage> ScanPage(size_t node, const std::string& cursor) {
+    const std::string from = cursor.empty() ? "0" : cursor.substr(cursor.find(' ') + 1);
     const std::string pattern = PatternOf(options_.prefix);
     const RedisCommand scan = {"SCAN", from, "MATCH", pattern, "COUNT", "4000"};
     FLOTILLA_ASSIGN_OR_RETURN(Reply reply, primaries_->nodes()[node].connection->Call(scan));
@@ -288,6 +355,28 @@ class RedisSource final : public Source {
     FLOTILLA_ASSIGN_OR_RETURN(const bool have_moved, primaries_->HaveSlotsMoved());
     if (!have_moved && !has_left_cluster_) return page;
     return absl::DataLossError("the Redis cluster was resharded or interrupted during the scan");
+  }
+
+  // After an interrupted move of a slot, a node may list keys that no command reaches.
+  absl::Status CheckServed(size_t node, const std::string& cursor, Keys listed) {
+    std::vector<std::string> foreign;
+    std::ranges::copy_if(listed, std::back_inserter(foreign),
+                         [&](const std::string& key) { return primaries_->OwnerOf(key) != node; });
+    FLOTILLA_ASSIGN_OR_RETURN(const std::vector<Item> items, Classify(foreign));
+    const std::vector<std::string> absent = AbsentOf(foreign, items);
+    if (absent.empty()) return absl::OkStatus();
+    FLOTILLA_ASSIGN_OR_RETURN(const KeyPage again, CloseOnError(ScanPage(node, cursor)));
+    const auto stray = std::ranges::find_first_of(absent, again.keys);
+    return stray == absent.end() ? absl::OkStatus() : StrayKey(*stray);
+  }
+
+  // That one node lacks a key is no proof. It may have become a replica and dropped its data, or
+  // have forgotten that the key's slot is moving.
+  absl::Status ConfirmAbsent(Keys absent) {
+    if (absent.empty()) return absl::OkStatus();
+    if (!primaries_->is_cluster()) return CloseOnError(Inspect());
+    FLOTILLA_ASSIGN_OR_RETURN(const auto imported, CloseOnError(primaries_->FindImported(absent)));
+    return imported.empty() ? absl::OkStatus() : StrayKey(imported.front());
   }
 
   absl::StatusOr<std::vector<Item>> Classify(Keys keys) {
@@ -404,8 +493,9 @@ class RedisSource final : public Source {
 
   absl::StatusOr<Changes> Collect() {
     if (unanswered_pings_ == 0) FLOTILLA_RETURN_IF_ERROR(Ping());
-    Changes changes{.position = identity_,
+    Changes changes{.position = identity_ + replication_ids_,
                     .may_have_shifted_ttls = std::exchange(has_clock_jumped_, false)};
+    unapplied_changes_ = 0;
     while (unanswered_pings_ > 0 && !changes.full()) {
       RedisConnection& feed = *feeds_[unanswered_pings_ - 1];
       FLOTILLA_ASSIGN_OR_RETURN(const Reply message, feed.Receive());
@@ -414,6 +504,7 @@ class RedisSource final : public Source {
       if (parts.size() == 2 && parts[0].text == "pong") {
         --unanswered_pings_;
       } else if (parts.size() == 3 && parts[2].kind == Reply::Kind::kArray) {
+        unapplied_changes_ += parts[2].elements.size();
         for (const Reply& key : parts[2].elements) {
           if (key.text.starts_with(options_.prefix)) changes.Add(key.text);
         }
@@ -432,11 +523,13 @@ class RedisSource final : public Source {
   std::vector<std::string> discovered_;
   std::map<std::string, std::unique_ptr<RedisConnection>> others_;  // that the URL lists
   std::string identity_;
+  std::string replication_ids_;
   std::vector<Omission> omissions_;
   std::map<std::string, ClockJumpDetector> clocks_;  // by endpoint
   bool has_clock_jumped_ = false;
   bool is_following_ = false;
   bool has_left_cluster_ = false;
+  uint64_t unapplied_changes_ = 0;  // at most, when the latest subscription ended
   std::vector<std::unique_ptr<RedisConnection>> feeds_;
   uint64_t swaps_ = 0;
   MonoTime pinged_at_;

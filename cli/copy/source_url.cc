@@ -45,14 +45,34 @@ std::string PercentDecoded(std::string_view text) {
   return decoded;
 }
 
+absl::Status NoHosts() {
+  return absl::InvalidArgumentError(
+      "the URL needs HOST or HOST:PORT, or several with commas, and takes no options");
+}
+
 absl::StatusOr<std::vector<std::string>> ParseHosts(std::string_view text, const char* port) {
+  // Other clients take options here, as in "host,password=secret", and hosts appear in messages.
+  const auto is_plain = [](char c) {
+    return absl::ascii_isalnum(c) || std::string_view(".-_:[], ").find(c) != std::string_view::npos;
+  };
+  if (!std::ranges::all_of(text, is_plain)) return NoHosts();
   std::vector<std::string> hosts = absl::StrSplit(AbslView(text), ',');
   for (std::string& host : hosts) {
     if (host.ends_with(']') || host.find(':') == std::string::npos) host += port;
   }
   auto endpoints = client::ParseEndpoints(absl::StrJoin(hosts, ","));
   if (endpoints.ok()) return *std::move(endpoints);
-  return absl::InvalidArgumentError("the URL needs HOST or HOST:PORT, or several with commas");
+  return NoHosts();
+}
+
+// In "host?password=p@ss", the end of the password would pass for the host.
+bool HasPasswordOption(std::string_view login) {
+  const std::string lower = absl::AsciiStrToLower(AbslView(login));
+  for (const char* name : {"password=", "passwd=", "pass=", "pwd=", "auth=", "token="}) {
+    const size_t start = lower.find(name);
+    if (start != std::string::npos && lower.find_first_of("?,;") < start) return true;
+  }
+  return false;
 }
 
 const char* ComplaintAbout(const Credentials& given, const Scheme& scheme) {
@@ -73,6 +93,13 @@ const char* ComplaintAbout(const Credentials& given, const Scheme& scheme) {
   if (has_password && given.user.empty() && scheme.kind != SourceUrl::Kind::kRedis) {
     return "the source's password needs a user, in the URL or in --from-user";
   }
+  // The library's errors would quote the user, which may be a password in the wrong place.
+  const bool has_secret = has_password || !given.token_file.empty() || !given.cert_file.empty() ||
+                          !given.certs_folder.empty();
+  if (scheme.kind == SourceUrl::Kind::kFlotilla && !given.user.empty() &&
+      (!has_secret || given.user.find(':') != std::string::npos)) {
+    return "the source's user needs a password, a token or a certificate";
+  }
   return nullptr;
 }
 
@@ -88,6 +115,7 @@ absl::StatusOr<SourceUrl> ParseSourceUrl(std::string_view text, Credentials give
   }
   text.remove_prefix(scheme->text.size());
   if (const size_t at = text.rfind('@'); at != std::string_view::npos) {
+    if (HasPasswordOption(text.substr(0, at))) return NoHosts();
     const size_t colon = std::min(text.find(':'), at);
     if (given.user.empty()) given.user = PercentDecoded(text.substr(0, colon));
     if (colon < at && given.password_file.empty()) {

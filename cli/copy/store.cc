@@ -40,6 +40,10 @@ bool IsExcluded(const Prefixes& excluded, const std::string& key) {
                              [&](const std::string& prefix) { return key.starts_with(prefix); });
 }
 
+void DropExcluded(const Prefixes& excluded, std::vector<std::string>& keys) {
+  std::erase_if(keys, [&](const std::string& key) { return IsExcluded(excluded, key); });
+}
+
 bool IsTargetFull(const absl::Status& status) {
   const Status error = FromAbsl(status);
   return error.reason() == reason::kDiskFull || error.reason() == reason::kQuotaExceeded;

@@ -64,6 +64,7 @@ struct Item {
 
 // The keys under kStatePrefix are always excluded.
 bool IsExcluded(const Prefixes& excluded, const std::string& key);
+void DropExcluded(const Prefixes& excluded, std::vector<std::string>& keys);
 // Whether a full disk or quota has refused a write. Deletions may still succeed.
 bool IsTargetFull(const absl::Status& status);
 Expiry ExpiryAfter(const Clock& clock, int64_t ttl_ms);
@@ -166,6 +167,9 @@ class Source : public Store {
   // Whether there are databases that the user may not read, and that `omissions` therefore lacks.
   virtual bool has_unreadable_databases() const { return false; }
   virtual std::vector<Omission> omissions() const { return {}; }
+  // After Continuity::kRestarted: the most keys that the target may have because they were deleted
+  // around the restart.
+  virtual absl::StatusOr<uint64_t> MostDeletedSinceRestart() { return UINT64_MAX; }
   // Makes the next Poll look for omissions, if it otherwise does so only now and then.
   virtual void RefreshOmissions() {}
 };

@@ -5,6 +5,7 @@
 #include "absl/time/time.h"
 #include "backup/hint.h"
 #include "base/status_macros.h"
+#include "cli/copy/cluster_nodes.h"
 #include "cli/copy/copy_display.h"
 #include "cli/copy/copy_state.h"
 #include "cli/copy/flotilla_store.h"
@@ -15,6 +16,7 @@ namespace flotilla::cli::copy {
 namespace {
 
 constexpr Millis kFinishTimeout{30'000};
+constexpr Millis kStopTimeout{1000};
 constexpr int64_t kUnusualLagMs = 3000;
 constexpr const char* kFinishHint =
     "keep using the source, and see flotilla copy --status; if the source is lost, add --force";
@@ -29,9 +31,10 @@ absl::StatusOr<StoredCopy> LoadExisting(KvClient& target, const StateKeys& keys)
 
 // Reads the state until `is_done` or the timeout, and returns the last one.
 absl::StatusOr<StoredCopy> AwaitState(Context& context, KvClient& target, const StateKeys& keys,
+                                      Millis timeout,
                                       const std::function<bool(const StoredCopy&)>& is_done) {
   Environment& environment = context.environment();
-  const auto end = environment.now() + context.TimeoutOr(kFinishTimeout);
+  const auto end = environment.now() + timeout;
   StatusLine line(environment);
   line.Show("waiting for the copier");
   while (true) {
@@ -39,6 +42,13 @@ absl::StatusOr<StoredCopy> AwaitState(Context& context, KvClient& target, const 
     if (is_done(stored) || environment.now() >= end || !environment.pause(Millis(20)))
       return stored;
   }
+}
+
+// Returns "" if nothing is known to hold the copy up.
+std::string ObstacleOf(const CopyState& state, bool is_running) {
+  if (!state.checkpoint.refusal.empty()) return "it has refused: " + state.checkpoint.refusal;
+  if (!state.error.empty()) return "its last error: " + state.error;
+  return is_running && state.checkpoint.is_comparing ? "it has yet to compare all keys" : "";
 }
 
 absl::Status AskCopier(Context& context, KvClient& target, const StateKeys& keys,
@@ -52,7 +62,8 @@ absl::Status AskCopier(Context& context, KvClient& target, const StateKeys& keys
     return now.state->is_finished || now.state->answered_request == request->token() ||
            !now.is_running;
   };
-  const absl::StatusOr<StoredCopy> last = AwaitState(context, target, keys, is_over);
+  const absl::StatusOr<StoredCopy> last =
+      AwaitState(context, target, keys, context.TimeoutOr(kFinishTimeout), is_over);
   // The copier may finish until the request is withdrawn, so only a later read is final.
   FLOTILLA_RETURN_IF_ERROR(ClusterError(request->Unlock()));
   FLOTILLA_ASSIGN_OR_RETURN(const StoredCopy stored, LoadExisting(target, keys));
@@ -66,10 +77,35 @@ absl::Status AskCopier(Context& context, KvClient& target, const StateKeys& keys
     return backup::WithHint(absl::FailedPreconditionError(why),
                             "to finish without these keys, add --allow-skipped");
   }
-  return backup::WithHint(
-      absl::UnavailableError(stored.is_running ? "the copier has not caught up in time"
-                                               : "no copier is running"),
-      kFinishHint);
+  std::string why =
+      stored.is_running ? "the copier has not caught up in time" : "no copier is running";
+  const std::string obstacle = ObstacleOf(*stored.state, stored.is_running);
+  if (!obstacle.empty()) why += "; " + obstacle;
+  return backup::WithHint(absl::UnavailableError(why), kFinishHint);
+}
+
+// A copier that waits for a silent source does not see that the copy is finished. Without its lock
+// it can write for at most the lock's TTL.
+absl::Status StopCopier(Context& context, KvClient& target, const StateKeys& keys) {
+  const auto has_stopped = [](const StoredCopy& now) { return !now.is_running; };
+  FLOTILLA_ASSIGN_OR_RETURN(const StoredCopy stored,
+                            AwaitState(context, target, keys, kStopTimeout, has_stopped));
+  if (!stored.is_running) return absl::OkStatus();
+  FLOTILLA_RETURN_IF_ERROR(ClusterError(target.Delete(keys.lock).status()));
+  context.environment().err << "note:  the copier does not respond; waiting for its last writes\n";
+  if (context.environment().pause(kCopyLockTtl)) return absl::OkStatus();
+  return absl::CancelledError("the wait was interrupted");
+}
+
+// A cluster that was recovered since the copier's latest update may have lost keys.
+void CheckTargetOf(Context& context, CopyState& state) {
+  if (state.checkpoint.target_id == 0) return;
+  absl::StatusOr<ClusterNodes> nodes = ClusterNodes::OfTarget(context);
+  const absl::StatusOr<uint64_t> id = nodes.ok() ? nodes->ReadId() : nodes.status();
+  if (!id.ok() || *id == state.checkpoint.target_id) return;
+  state.checkpoint.complete_unix_ms = 0;
+  context.environment().err
+      << "note:  the target was recovered or restored since the copy, and may lack any key\n";
 }
 
 absl::Status ForceFinish(Context& context, KvClient& target, const StateKeys& keys) {
@@ -79,9 +115,12 @@ absl::Status ForceFinish(Context& context, KvClient& target, const StateKeys& ke
 }
 
 void PrintState(Context& context, Printer& printer, const ListedCopy& copy) {
-  const CopyState& state = copy.state;
-  const int64_t time = state.checkpoint.complete_unix_ms;
-  std::string activity(copy.is_running ? ActivityOf(state.checkpoint.phase, time) : "stopped");
+  CopyState state = copy.state;
+  CheckTargetOf(context, state);
+  const Checkpoint& checkpoint = state.checkpoint;
+  const int64_t time = checkpoint.complete_unix_ms;
+  std::string activity(ActivityOf(checkpoint.phase, time, checkpoint.is_comparing));
+  if (!copy.is_running) activity = "stopped";
   if (state.is_finished) activity = "finished";
   Field::Value until;
   Field::Value lag;
@@ -97,15 +136,19 @@ void PrintState(Context& context, Printer& printer, const ListedCopy& copy) {
                  {"database", uint64_t{copy.scope.database}},
                  {"prefix", copy.scope.prefix}});
   std::ostream& err = context.environment().err;
-  if (time == 0)
-    err << "note:  the first scan is incomplete, after " << state.checkpoint.scanned_keys
-        << " keys\n";
+  if (time == 0 && checkpoint.phase == Phase::kScanned) {
+    err << "note:  no comparison has found both sides equal yet\n";
+  } else if (time == 0) {
+    err << "note:  the first scan is incomplete, after " << checkpoint.scanned_keys << " keys\n";
+  }
   if (!state.skipped.empty()) err << "note:  skipped: " << DescribeCounts(state.skipped) << "\n";
   if (activity == "following" && state.error.empty() && std::get<int64_t>(lag) > kUnusualLagMs) {
     err << "note:  the copier is behind: the source is not answering or is changing too fast, or "
            "the target refuses writes; see the copier's output\n";
   }
   if (!state.error.empty()) err << "note:  the copier's last error: " << state.error << "\n";
+  if (!checkpoint.refusal.empty())
+    err << "note:  the copier has refused to go on: " << checkpoint.refusal << "\n";
 }
 
 }  // namespace
@@ -150,13 +193,10 @@ absl::StatusOr<ExitCode> FinishCopy(Context& context, KvClient& target,
     const ExitCode code = ReportCopyError(context, finished);
     return absl::IsFailedPrecondition(finished) ? kExitNotFound : code;
   }
-  const auto has_stopped = [](const StoredCopy& now) { return !now.is_running; };
-  FLOTILLA_ASSIGN_OR_RETURN(stored, AwaitState(context, target, keys, has_stopped));
-  if (stored.is_running) {
-    return backup::WithHint(
-        absl::UnavailableError("the copy is finished, but its copier may still write"),
-        "stop the copier before you start the writers");
-  }
+  FLOTILLA_RETURN_IF_ERROR(backup::WithHint(
+      Annotate(StopCopier(context, target, keys), "the copy is finished, but its copier may write"),
+      "stop the copier before you start the writers"));
+  FLOTILLA_ASSIGN_OR_RETURN(stored, LoadExisting(target, keys));
   PrintState(context, printer, {scope, *stored.state});
   for (const ListedCopy& other : ListCopies(target).value_or(std::vector<ListedCopy>())) {
     if (other.scope.prefix != scope.prefix || other.state.is_finished) continue;

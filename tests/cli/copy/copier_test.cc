@@ -126,6 +126,87 @@ TEST_F(CopierTest, ReconcilesARestartedSourceWithoutRewritingEqualKeys) {
   EXPECT_TRUE(target.rows.contains("own lock"));
 }
 
+TEST_F(CopierTest, RefusesASmallLossThatNoDeletionExplains) {
+  Copier copier = Start(CopyTenKeys());
+  source.rows.erase("3");
+  source.deleted_since_restart = 0;
+  source.LoseHistory(Continuity::kRestarted);
+  EXPECT_TRUE(absl::IsFailedPrecondition(CatchUp(copier)));
+  EXPECT_EQ(target.rows.size(), 10U);
+}
+
+TEST_F(CopierTest, ARefusalOutlastsItsCause) {
+  const Checkpoint saved = CopyTenKeys();
+  const auto lost = source.rows.extract("3");
+  Copier first = Start(saved);
+  EXPECT_TRUE(absl::IsFailedPrecondition(CatchUp(first)));
+  source.rows["3"] = lost.mapped();
+  Copier second = Start(first.checkpoint());
+  EXPECT_TRUE(absl::IsFailedPrecondition(CatchUp(second)));
+}
+
+TEST_F(CopierTest, KeepsWhatTheSourceHasLostWithoutAReport) {
+  for (const bool is_deleted : {false, true}) {
+    const Checkpoint saved = CopyTenKeys();
+    source.rows["9"].value = "older";
+    if (is_deleted) source.rows.erase("9");
+    Copier copier = Start(saved);
+    EXPECT_TRUE(absl::IsFailedPrecondition(CatchUp(copier)));
+    EXPECT_EQ(target.rows["9"].value, "v");
+    EXPECT_EQ(copier.complete_unix_ms(), saved.complete_unix_ms);
+
+    Copier forced = Start(copier.checkpoint(), {{true, true, true}, true, /*force=*/true});
+    EXPECT_EQ(CatchUp(forced), absl::OkStatus());
+    EXPECT_EQ(target.rows.contains("9"), !is_deleted);
+    EXPECT_TRUE(is_deleted || target.rows["9"].value == "older");
+  }
+}
+
+TEST_F(CopierTest, KeepsALostKeyWhoseTtlIsLong) {
+  Copier copier = Start(CopyTenKeys());
+  target.Set("session", {.kind = Item::Kind::kString, .expiry = ExpiryAfter(clock, 600'000)});
+  EXPECT_TRUE(absl::IsFailedPrecondition(CatchUp(copier)));
+  EXPECT_TRUE(target.rows.contains("session"));
+}
+
+TEST_F(CopierTest, ComparesBeforeItScansAgainAfterARestart) {
+  Checkpoint saved = CopyTenKeys();
+  saved.skipped.reset();
+  source.rows["9"].value = "older";
+  Copier copier = Start(saved);
+  EXPECT_TRUE(absl::IsFailedPrecondition(CatchUp(copier)));
+  EXPECT_EQ(target.rows["9"].value, "v");
+}
+
+TEST_F(CopierTest, RefillsARecoveredTargetBeforeItClaimsAnything) {
+  Checkpoint saved = CopyTenKeys();
+  saved.target_id = 1;
+  target.rows.erase("9");
+  Copier copier = Start(saved);
+  copier.SetTargetId(2);
+  for (int step = 0; step < 1000 && copier.complete_unix_ms() == 0; ++step)
+    ASSERT_EQ(copier.Step(), absl::OkStatus());
+  EXPECT_NE(copier.complete_unix_ms(), 0);
+  EXPECT_EQ(target.rows.size(), 10U);
+}
+
+TEST_F(CopierTest, RemovesTheTemporaryKeyOfAKilledCopier) {
+  Copier copier = Start(CopyTenKeys());
+  target.Set("3.tmp-0123456789ab",
+             {.kind = Item::Kind::kString, .expiry = ExpiryAfter(clock, 600'000)});
+  EXPECT_EQ(CatchUp(copier), absl::OkStatus());
+  EXPECT_EQ(target.rows.size(), 10U);
+}
+
+TEST_F(CopierTest, TheLastComparisonOfALargeCopyIsPartial) {
+  for (int i = 0; i < 1000; ++i) source.SetValue(std::to_string(i), "v");
+  Copier copier = Start();
+  ASSERT_EQ(CatchUp(copier), absl::OkStatus());
+  const MonoTime start = clock.Now();
+  ASSERT_EQ(CatchUp(copier), absl::OkStatus());
+  EXPECT_LT(clock.Now() - start, std::chrono::seconds(2));
+}
+
 TEST_F(CopierTest, ComparisonOmitsAChangeThatArrivesMeanwhile) {
   source.SetValue("late", "1");
   source.SetValue("lost", "1");

@@ -68,6 +68,7 @@ class FakeStore final : public Source, public Writer {
   }
   bool subscribed() const override { return next_.has_value(); }
   bool reports_changes() const override { return has_watch; }
+  absl::StatusOr<uint64_t> MostDeletedSinceRestart() override { return deleted_since_restart; }
   absl::StatusOr<Changes> Poll(Millis) override {
     FLOTILLA_RETURN_IF_ERROR(before_call());
     Changes changes;
@@ -98,6 +99,7 @@ class FakeStore final : public Source, public Writer {
 
   std::map<std::string, Item> rows;
   bool has_watch = true;
+  uint64_t deleted_since_restart = UINT64_MAX;
   std::function<bool()> is_full = [] { return false; };
   std::function<absl::Status()> before_call = absl::OkStatus;
 
@@ -121,9 +123,10 @@ struct FakeSides {
 
   absl::Status CatchUp(Copier& copier) const {
     const MonoTime now = clock.Now();
+    copier.Verify(now);
     for (int step = 0; step < 10'000; ++step) {
       FLOTILLA_RETURN_IF_ERROR(copier.Step());
-      if (copier.IsCompleteAt(now)) return absl::OkStatus();
+      if (copier.IsVerifiedAt(now)) return absl::OkStatus();
     }
     return absl::DeadlineExceededError("the copier never catches up");
   }

@@ -18,10 +18,11 @@ class FollowerTest : public ::testing::Test, protected FakeSides {
     ASSERT_EQ(Steps(follower_, copier_), absl::OkStatus());
   }
   Follower Make(const std::string& prefix) {
-    return Follower(cluster_, clock, {.prefix = prefix, .on_note = [](auto) {}});
+    return Follower(cluster_, clock,
+                    {.prefix = prefix, .on_note = [](auto) {}, .read_target_id = [] { return 1; }});
   }
   static absl::Status Steps(Follower& follower, Copier& copier) {
-    for (int i = 0; i < 100 && !follower.is_finished(); ++i)
+    for (int i = 0; i < 300 && !follower.is_finished(); ++i)
       FLOTILLA_RETURN_IF_ERROR(follower.Step(copier));
     return absl::OkStatus();
   }
@@ -111,6 +112,23 @@ TEST_F(FollowerTest, FinishesOnlyAfterTheChangesBeforeTheRequest) {
   EXPECT_EQ(Steps(follower_, copier_), absl::OkStatus());
   EXPECT_TRUE(follower_.is_finished());
   EXPECT_EQ(target.rows.size(), 100U);
+}
+
+TEST_F(FollowerTest, ComparesAgainBeforeItFinishes) {
+  source.rows["unreported"] = {Item::Kind::kString, "v"};
+  ASSERT_TRUE(cluster_.Put(keys_.request, "").ok());
+  EXPECT_EQ(Steps(follower_, copier_), absl::OkStatus());
+  EXPECT_TRUE(follower_.is_finished());
+  EXPECT_TRUE(target.rows.contains("unreported"));
+}
+
+TEST_F(FollowerTest, StoresARefusalBeforeItStops) {
+  target.SetValue("foreign", "v");
+  ASSERT_TRUE(cluster_.Put(keys_.request, "").ok());
+  EXPECT_TRUE(absl::IsFailedPrecondition(Steps(follower_, copier_)));
+  const CopyState state = LoadCopy(cluster_, keys_)->state.value();
+  EXPECT_FALSE(state.is_finished);
+  EXPECT_NE(state.checkpoint.refusal, "");
 }
 
 TEST_F(FollowerTest, IgnoresAWithdrawnRequest) {

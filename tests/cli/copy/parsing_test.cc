@@ -21,7 +21,10 @@ TEST(ParseSourceUrl, AddsPortsAndSeparatesTheLogin) {
 TEST(ParseSourceUrl, RefusesMistakesWithoutQuotingThem) {
   for (const char* text :
        {"secret", "http://u:secret@a", "redis://u:secret", "redis://", "etcd://a/0",
-        "redis://a/0?password=secret", "rediss://:secret@a", "etcd://:secret@a"}) {
+        "redis://a/0?password=secret", "rediss://:secret@a", "etcd://:secret@a",
+        "redis://a:1,password=secret", "redis://a?password=x@secret", "redis://a:1,Pass=x@secret",
+        "redis://u%3Asecret%40a", "redis://a#secret", "flotilla://secret@a",
+        "flotilla://u%3Asecret@a"}) {
     const absl::Status status = ParseSourceUrl(text, {}).status();
     EXPECT_TRUE(absl::IsInvalidArgument(status)) << text;
     EXPECT_FALSE(absl::StrContains(status.message(), "secret")) << text;
@@ -57,6 +60,9 @@ TEST(CopyStateTest, KeepsItsFormat) {
       R"("format":1,"must_scan_target":true,"phase":2,"position":"AA==","run":3,"scanned_keys":4,)"
       R"("skipped":{"why":1},"skipped_keys":{"/w==":"why"},"source":"s","update":5})";
   EXPECT_EQ(EncodeState(DecodeState(stored).value()), stored);
+  const CopyState refused{.checkpoint = {.target_id = UINT64_MAX, .refusal = "why"}};
+  EXPECT_EQ(DecodeState(EncodeState(refused))->checkpoint.target_id, UINT64_MAX);
+  EXPECT_EQ(DecodeState(EncodeState(refused))->checkpoint.refusal, "why");
   for (const char* damaged : {"", "[]", R"({"position":"?"})"})
     EXPECT_FALSE(DecodeState(damaged).ok());
 }
