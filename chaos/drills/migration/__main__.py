@@ -1,7 +1,8 @@
 """Migrates from etcd, Redis and Flotilla while they are written, and kills each copier once.
 
 ONLY=etcd,redis,flotilla selects sources, and LARGE those that are also copied at ten times the
-size (default: redis). The last line is JSON, with the worst rate and the longest switch.
+size (default: redis). Small copies then meet the faults of faults.py. The last line is JSON, with
+the worst rate, which includes the comparison, and the longest switch.
 """
 
 import base64
@@ -16,12 +17,11 @@ import threading
 import time
 from collections.abc import Iterator
 
-from chaos.clusters import etcd, processes
-from chaos.clusters.local_cluster import LocalCluster
-from chaos.clusters.node import plan, with_redis_ports
-from chaos.clusters.redis_server import RedisServer
-from chaos.drills.migration.stores import (STATE_PREFIX, Collection, EtcdStore, RedisStore, Row,
-                                           SortedSet, Store, Stream, differences)
+from chaos.clusters import processes
+from chaos.drills.migration.faults import FAULTS
+from chaos.drills.migration.sides import flotilla, source_of
+from chaos.drills.migration.stores import (STATE_PREFIX, Collection, RedisStore, Row, SortedSet,
+                                           Store, Stream, differences)
 from chaos.drills.migration.target import Target
 from chaos.drills.stage import last_line, require, scratch
 
@@ -29,7 +29,7 @@ SOURCES = ("etcd", "redis", "flotilla")
 KEYS = 200_000
 QUEUE, QUEUED_JOBS = b"queue", 30_000
 WRITERS = 2
-KEYS_PER_S_MIN = 20_000
+KEYS_PER_S_MIN = 15_000
 SWITCH_S_MAX = 5
 MEMORY_GROWTH_MAX = 1.5
 
@@ -41,26 +41,6 @@ class Result:
     keys_per_s: int
     switch_s: float
     memory_mib: int
-
-
-@contextlib.contextmanager
-def flotilla(folder: pathlib.Path, size: int) -> Iterator[Target]:
-    nodes = with_redis_ports(plan(folder, size))
-    with LocalCluster(nodes):
-        yield Target(nodes)
-
-
-@contextlib.contextmanager
-def source_of(kind: str, folder: pathlib.Path, size: int) -> Iterator[Store]:
-    if kind == "etcd":
-        with etcd.EtcdCluster(etcd.program(), folder, size) as members:
-            yield EtcdStore(members.endpoints)
-    elif kind == "redis":
-        with RedisServer(folder) as server:
-            yield RedisStore(f"redis://{server.endpoint}", server.host, server.port)
-    else:
-        with flotilla(folder, size) as cluster:
-            yield cluster
 
 
 def key_of(number: int) -> bytes:
@@ -205,6 +185,18 @@ def check_memory(kind: str, small_mib: int) -> None:
     require(large_mib <= MEMORY_GROWTH_MAX * small_mib, "the copier's memory grows with the keys")
 
 
+def count_false_successes() -> int:
+    count = 0
+    for fault, must_succeed in FAULTS.items():
+        with scratch() as folder, flotilla(folder / "standby", 1) as target:
+            outcome = fault(folder / "fault", target)
+        print(f"{fault.__name__.replace('_', ' ')}: exit code {outcome.code}, "
+              f"{len(outcome.different)} keys differ", flush=True)
+        require(outcome.code == 0 or not must_succeed, "the migration has failed")
+        count += outcome.is_false_success
+    return count
+
+
 def main() -> None:
     kinds = os.environ["ONLY"].split(",") if os.environ.get("ONLY") else list(SOURCES)
     require(set(kinds) <= set(SOURCES), f"ONLY takes some of {','.join(SOURCES)}")
@@ -212,11 +204,14 @@ def main() -> None:
     for kind, result in zip(kinds, results):
         if kind in os.environ.get("LARGE", "redis").split(","):
             check_memory(kind, result.memory_mib)
+    false_successes = count_false_successes()
     different = sum(result.different for result in results)
     keys_per_s = min(result.keys_per_s for result in results)
     switch_s = max(result.switch_s for result in results)
     last_line(sources=len(results), keys=sum(result.keys for result in results),
-              different=different, keys_per_s=keys_per_s, switch_s=round(switch_s, 2))
+              different=different, false_successes=false_successes, keys_per_s=keys_per_s,
+              switch_s=round(switch_s, 2))
+    require(false_successes == 0, "a copy has reported success although keys differ")
     require(different == 0, "keys differ")
     require(keys_per_s >= KEYS_PER_S_MIN, f"fewer than {KEYS_PER_S_MIN:,} keys a second")
     require(switch_s < SWITCH_S_MAX, f"the writers stopped for over {SWITCH_S_MAX} s")

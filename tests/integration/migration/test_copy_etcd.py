@@ -1,14 +1,16 @@
 """`flotilla copy` from a real etcd. ETCD names a program to use in place of Debian's."""
 
+import contextlib
 import os
 import pathlib
 import shutil
 import subprocess
+from collections.abc import Iterator
 
 import pytest
 
 from chaos.clusters import etcd, processes
-from chaos.clusters.addresses import free_ports
+from chaos.clusters.addresses import free_ports, http_get
 from chaos.drills.migration.stores import EtcdStore, Row
 from chaos.drills.migration.target import Target
 
@@ -22,6 +24,17 @@ def etcd_program() -> pathlib.Path:
         return pathlib.Path(os.environ.get("ETCD") or etcd.debian_program())
     except (OSError, subprocess.CalledProcessError):
         pytest.skip("Debian's etcd cannot be downloaded")
+
+
+@contextlib.contextmanager
+def running(command: list[object], url: str, log: pathlib.Path) -> Iterator[str]:
+    endpoint = url.removeprefix("http://")
+    with processes.start(command, log) as process:
+        try:
+            processes.wait_until(lambda: http_get(endpoint, "/version"), "etcd listens")
+            yield endpoint
+        finally:
+            process.kill()
 
 
 def test_leases_compaction_and_a_replaced_store(etcd_program: pathlib.Path, tmp_path: pathlib.Path,
@@ -54,16 +67,36 @@ def test_leases_compaction_and_a_replaced_store(etcd_program: pathlib.Path, tmp_
         cluster.kill(0)
         shutil.rmtree(tmp_path / "etcd1" / "data")
         cluster.restart(0)
+        state = target.client.get("{flotilla-copy}state/app/")
         for writes in (0, int(revision) + 1):
             for _ in range(writes):
                 source.write({b"app/other": Row(b"")})
             refusal = target.copy("--from", source.url, "--follow", *PREFIX, code=1).stderr
             assert "another store" in refusal and target.dump() == ROWS
+            target.client.set("{flotilla-copy}state/app/", state)  # forgets the refusal
         revision = source.call("kv/put", key=b"app/other")["header"]["revision"]
         source.call("kv/compaction", revision=revision, physical=True)
         assert "lacks 400" in target.copy("--from", source.url, "--follow", *PREFIX, code=1).stderr
         follow("--force")
         assert target.dump() == source.dump()
+
+
+def test_a_queue_drains_while_the_copier_is_down(etcd_program: pathlib.Path,
+                                                 tmp_path: pathlib.Path, target: Target) -> None:
+    with etcd.EtcdCluster(etcd_program, tmp_path, nodes=1) as cluster:
+        source = EtcdStore(cluster.endpoints)
+        source.write(ROWS)
+        with target.following(source.url) as copier:
+            target.await_copy()
+            for row in (Row(b""), None):
+                source.write({b"app/last job": row})
+            target.await_copy()
+            assert processes.stop(copier) == 0
+        source.write(dict.fromkeys(ROWS))
+        with target.following(source.url):
+            target.await_note("resuming")
+            target.copy("--finish")
+    assert not target.dump()
 
 
 def test_a_member_dies(etcd_program: pathlib.Path, tmp_path: pathlib.Path, target: Target) -> None:
@@ -81,6 +114,24 @@ def test_a_member_dies(etcd_program: pathlib.Path, tmp_path: pathlib.Path, targe
             target.copy("--finish")
         assert target.dump() == source.dump()
         target.copy("--from", source.url, "--verify")
+
+
+def test_a_learner_is_passed_over(etcd_program: pathlib.Path, tmp_path: pathlib.Path,
+                                  target: Target) -> None:
+    client, peer = (f"http://127.0.0.1:{port}" for port in free_ports(2))
+    with etcd.EtcdCluster(etcd_program, tmp_path, nodes=1) as cluster:
+        source = EtcdStore(cluster.endpoints)
+        source.write(ROWS)
+        added = source.call("cluster/member/add", peerURLs=[peer], isLearner=True)
+        members = ",".join(f"{member.get('name', 'learner')}={member['peerURLs'][0]}"
+                           for member in added["members"])
+        with running([etcd_program, "--name=learner", "--data-dir", tmp_path / "learner",
+                      "--listen-client-urls", client, "--advertise-client-urls", client,
+                      "--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer,
+                      "--initial-cluster", members, "--initial-cluster-state=existing"],
+                     client, tmp_path / "learner.log") as learner:
+            target.copy("--from", f"etcd://{learner},{cluster.endpoints[0]}")
+    assert target.dump() == ROWS
 
 
 def test_tls_and_a_revoked_token(etcd_program: pathlib.Path, tmp_path: pathlib.Path,

@@ -12,6 +12,7 @@ import pytest
 from chaos.clusters.grpc_cluster import GrpcCluster
 from chaos.clusters.node import wait_until_ready
 from chaos.clusters.processes import stop, wait_until
+from chaos.drills.migration.faults import take_snapshot
 from chaos.drills.migration.stores import Row, differences
 from chaos.drills.migration.target import Target
 from flotilla import Client
@@ -56,6 +57,26 @@ def test_a_standby_outlives_restarts_and_its_source(make_flotilla: Callable[...,
     target.copy("--finish", "--force")
     assert 0 < target.complete_until() <= lost_at
     assert not differences(rows, target.dump())
+
+
+@pytest.mark.parametrize("database", [0, 3])
+def test_a_busy_key_hides_no_rollback(make_flotilla: Callable[..., Target], target: Target,
+                                      tmp_path: pathlib.Path, database: int) -> None:
+    cluster = make_flotilla("source")
+    put_back = take_snapshot(cluster, tmp_path / "saved")
+    source, words = cluster.database(database), ("--database", database)
+    with target.following(source.url) as copier:
+        source.write(ROWS)
+        target.await_copy(*words)
+        source.client.incr("counter")
+        target.await_copy(*words)
+        assert stop(copier) == 0
+    put_back()
+    source = cluster.database(database)
+    for _ in range(100):
+        source.client.incr("counter")
+    target.copy("--from", source.url, "--follow", code=1)
+    assert target.database(database).dump().keys() == {*ROWS, b"counter"}
 
 
 def test_a_replaced_target_stops_the_copier(make_flotilla: Callable[..., Target]) -> None:

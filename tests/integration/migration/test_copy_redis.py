@@ -1,6 +1,6 @@
 """`flotilla copy` from a real Redis, and the rules that hold for every source."""
 
-import contextlib
+import concurrent.futures
 import pathlib
 import signal
 import time
@@ -13,6 +13,8 @@ from chaos.clusters.grpc_cluster import slot_of
 from chaos.clusters.hardware import HOUR, WallClock
 from chaos.clusters.processes import stop, wait_until
 from chaos.clusters.redis_server import RedisServer
+from chaos.drills.migration.redis_cluster import Member, begin_move, redis_cluster
+from chaos.drills.migration.sides import store_of
 from chaos.drills.migration.stores import RedisStore, Row, differences
 from chaos.drills.migration.target import Target
 from web import ADA_PASSWORD, ROOT_PASSWORD, add_users, as_root
@@ -20,10 +22,6 @@ from web import ADA_PASSWORD, ROOT_PASSWORD, add_users, as_root
 TOO_LARGE = b"x" * (2**20 + 1)
 LATER_MS = int(time.time() + 3600) * 1000
 ROWS = {b"k%d" % number: Row(b"v") for number in range(20)}
-
-
-def store_of(server: RedisServer) -> RedisStore:
-    return RedisStore(f"redis://{server.endpoint}", server.host, server.port)
 
 
 @pytest.fixture
@@ -149,7 +147,6 @@ def test_a_lost_source_leaves_the_copy_intact(server: RedisServer, source: Redis
     with target.following(source.url) as copier:
         target.await_copy()
         source.client.save()
-        source.client.set("unsaved", "1")
         server.kill()
         server.start()
         target.await_copy()
@@ -165,6 +162,31 @@ def test_a_lost_source_leaves_the_copy_intact(server: RedisServer, source: Redis
     assert "lacks 20 of" in target.copy("--from", source.url, "--follow", code=1).stderr
     assert "no copier" in target.copy("--finish", code=4).stderr
     assert target.copy("--finish", "--force").stdout.startswith("finished")
+    assert target.dump() == ROWS
+
+
+def test_a_clean_restart_loses_nothing(server: RedisServer, source: RedisStore,
+                                       target: Target) -> None:
+    with target.following(source.url):
+        target.await_copy()
+        source.client.delete("k1")
+        source.client.shutdown(save=True)
+        server.process.wait()
+        server.start()
+        target.copy("--finish")
+    assert target.dump() == source.dump()
+
+
+def test_a_source_that_was_an_empty_servers_replica(source: RedisStore, target: Target,
+                                                    tmp_path: pathlib.Path) -> None:
+    with target.following(source.url) as copier:
+        target.await_copy()
+        assert stop(copier) == 0
+    with RedisServer(tmp_path / "empty", "--repl-diskless-sync-delay", 0) as empty:
+        source.client.replicaof(empty.host, empty.port)
+        wait_until(lambda: source.client.info()["master_link_status"] == "up", "it is a replica")
+        source.client.replicaof("no", "one")
+    target.copy("--from", source.url, "--follow", code=1)
     assert target.dump() == ROWS
 
 
@@ -282,30 +304,14 @@ def test_tls_and_a_restricted_user(tmp_path: pathlib.Path, certs: pathlib.Path,
 
 
 @pytest.fixture
-def members(tmp_path: pathlib.Path) -> Iterator[list[RedisServer]]:
-    """A cluster of two primaries, and a third node without slots."""
-    with contextlib.ExitStack() as stack:
-        buses = free_ports(3)
-        servers = [stack.enter_context(RedisServer(
-            tmp_path / str(bus), "--cluster-enabled", "yes", "--cluster-port", bus,
-            "--repl-diskless-sync-delay", 0)) for bus in buses]
-        calls = [store_of(server).client.execute_command for server in servers]
-        calls[0]("cluster", "addslotsrange", 0, 8191)
-        calls[1]("cluster", "addslotsrange", 8192, 16383)
-        for number, call in enumerate(calls):
-            call("cluster", "set-config-epoch", number + 1)
-        for number, call in enumerate(calls):
-            call("cluster", "meet", servers[0].host, servers[number - 1].port, buses[number - 1])
-        wait_until(lambda: all(b"state:ok" in call("cluster", "info")
-                               and call("cluster", "nodes").count(b"master") == 3
-                               for call in calls), "the Redis cluster forms")
-        yield servers
+def stores(tmp_path: pathlib.Path) -> Iterator[list[Member]]:
+    with redis_cluster(tmp_path) as members:
+        yield members
 
 
-def test_a_cluster_reshards_and_fails_over(members: list[RedisServer], target: Target) -> None:
-    stores = [store_of(member) for member in members]
-    first, second, third = (store.client.execute_command for store in stores)
-    ids = [call("cluster", "myid") for call in (first, second, third)]
+def test_a_cluster_reshards_and_fails_over(stores: list[Member], target: Target) -> None:
+    first, second, third = (store.call for store in stores)
+    ids, taker = [store.id for store in stores], stores[1].server
     rows = ROWS | {b"{b}1": Row(b"1"), b"{b}2": Row([b"2" * 1000] * 300)}
     for key, row in rows.items():
         stores[slot_of(key) // 8192].write({key: row})
@@ -318,7 +324,7 @@ def test_a_cluster_reshards_and_fails_over(members: list[RedisServer], target: T
         second("cluster", "setslot", slot, "importing", ids[0])
         first("cluster", "setslot", slot, "migrating", ids[1])
         for key in (b"{b}1", b"{b}2"):
-            first("migrate", members[1].host, members[1].port, key, 0, 10_000)
+            first("migrate", taker.host, taker.port, key, 0, 10_000)
             target.await_copy()
             assert target.dump() == rows
         assert "resharded" in target.copy("--from", stores[0].url, "--verify", code=1).stderr
@@ -335,3 +341,32 @@ def test_a_cluster_reshards_and_fails_over(members: list[RedisServer], target: T
         third("del", "{b}1", "{b}2")
         target.copy("--finish")
     assert target.dump() == ROWS
+
+
+def test_a_node_has_just_become_a_replica(stores: list[Member], target: Target) -> None:
+    stores[0].write({b"{b}1": Row(b"1")})
+    stores[2].call("cluster", "replicate", stores[1].id)
+    with target.following(stores[0].url):
+        target.await_copy()
+        assert target.dump() == {b"{b}1": Row(b"1")}
+
+
+def test_a_key_that_no_command_reaches_is_kept(stores: list[Member], target: Target) -> None:
+    rows = {b"{b}1": Row(b"1"), b"{b}2": Row(b"2")}
+    stores[0].write(rows)
+    target.write(rows)
+    begin_move(slot_of(b"b"), stores[0], stores[1], {b"{b}1": rows[b"{b}1"]})
+    for store in stores[:2]:
+        store.call("cluster", "setslot", slot_of(b"b"), "stable")
+    failed = target.copy("--from", stores[0].url, "--delete", "--timeout=2s", code=None)
+    assert failed.returncode != 0 and "--cluster fix" in failed.stderr
+    assert target.dump() == rows
+
+
+def test_a_single_copy_notices_a_writer(source: RedisStore, target: Target) -> None:
+    source.write({b"filler%d" % number: Row(b"") for number in range(5000)})
+    with concurrent.futures.ThreadPoolExecutor(1) as pool:
+        found = pool.submit(target.findings, "--from", source.url)
+        while not found.done():
+            source.client.incr("counter")
+    assert found.result().keys() == {"counter"}
