@@ -22,7 +22,7 @@ class FollowerTest : public ::testing::Test, protected FakeSides {
                     {.prefix = prefix, .on_note = [](auto) {}, .read_target_id = [] { return 1; }});
   }
   static absl::Status Steps(Follower& follower, Copier& copier) {
-    for (int i = 0; i < 300 && !follower.is_finished(); ++i)
+    for (int i = 0; i < 100 && !follower.is_finished(); ++i)
       FLOTILLA_RETURN_IF_ERROR(follower.Step(copier));
     return absl::OkStatus();
   }
