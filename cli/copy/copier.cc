@@ -14,7 +14,7 @@ namespace {
 constexpr Millis kPollWait{100};
 constexpr Millis kScanBetweenPolls{250};
 constexpr Millis kPauseBetweenScans{1000};
-// The writers wait for this.
+// The application's writers are stopped during the last comparison, so it has to be short.
 constexpr Millis kLastComparisonTime{1000};
 
 absl::Status RefusalOf(const std::string& why) {

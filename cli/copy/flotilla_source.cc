@@ -68,7 +68,8 @@ class FlotillaSource final : public Source {
   // Only database 0 has watches.
   bool reports_changes() const override { return own_database() == 0; }
   std::vector<Omission> omissions() const override { return omissions_; }
-  // The nodes do not count them. Without a watch, the target lacks those of a whole scan.
+  // The nodes do not count deletions. With a watch, the copier has applied those before the
+  // restart. Without one, any number may have happened since the previous scan.
   absl::StatusOr<uint64_t> MostDeletedSinceRestart() override {
     return reports_changes() ? 0 : UINT64_MAX;
   }

@@ -370,8 +370,8 @@ class RedisSource final : public Source {
     return stray == absent.end() ? absl::OkStatus() : StrayKey(*stray);
   }
 
-  // That one node lacks a key is no proof. It may have become a replica and dropped its data, or
-  // have forgotten that the key's slot is moving.
+  // A key that one node lacks may still exist. The node may have become a replica and dropped its
+  // data, or have forgotten that the key's slot is moving.
   absl::Status ConfirmAbsent(Keys absent) {
     if (absent.empty()) return absl::OkStatus();
     if (!primaries_->is_cluster()) return CloseOnError(Inspect());
