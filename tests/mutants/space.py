@@ -1,6 +1,6 @@
 """The space of deleted and replaced rows, which must come back."""
 
-from mutants import Change, Mutant, mutant
+from mutants import mutant
 
 GARBAGE = ("bytes of garbage",)
 OWNER = "node/state/disk_space.cc"
@@ -71,11 +71,8 @@ MUTANTS = [
            " + std::max(peak_bytes_, earlier_peak_bytes_) / kBytesPerTable", "", STUCK, "space"),
     mutant("follower_appends_without_room", "A follower's log takes the room of its flush.",
            ADMISSION, "if (!has_room &&", "if (false &&", STUCK, "space"),
-    Mutant("full_follower_takes_a_message_for_each_shard",
-           "The shares of a full follower have no common bound, and its log queues what they take.",
-           (Change(OWNER, "std::min(of_share, of_all_shares)", "of_share"),
-            Change(ADMISSION, " && !(log.disk_full && log.queued_bytes > 0)", "")),
-           STUCK, ("space",)),
+    mutant("shares_have_no_common_bound", "Each replica of a full node takes a whole message.",
+           OWNER, "std::min(of_share, of_all_shares)", "of_share", STUCK, "space"),
     mutant("appends_queue_behind_a_full_log", "A follower appends while its log lacks a segment.",
            ADMISSION, " && !(log.disk_full && log.queued_bytes > 0)", "", STUCK, "space"),
     mutant("proposals_outgrow_the_reserve", "A leader's entries fill a follower's reserve.", OWNER,

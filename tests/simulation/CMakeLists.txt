@@ -320,6 +320,7 @@ flotilla_library(simulation_all
     overload/overload_world.cc
     repair/disk_damage.cc
     repair/repair_world.cc
+    rollback/fork_world.cc
     rollback/rollback_world.cc
     scrub/row_damage.cc
     scrub/scrub_world.cc
@@ -338,6 +339,7 @@ flotilla_library(simulation_all
     overload/overload_world.h
     repair/disk_damage.h
     repair/repair_world.h
+    rollback/fork_world.h
     rollback/rollback_world.h
     scrub/row_damage.h
     scrub/scrub_world.h

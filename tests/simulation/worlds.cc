@@ -8,6 +8,7 @@
 #include "tests/simulation/overload/overload_world.h"
 #include "tests/simulation/raft/raft_world.h"
 #include "tests/simulation/repair/repair_world.h"
+#include "tests/simulation/rollback/fork_world.h"
 #include "tests/simulation/rollback/rollback_world.h"
 #include "tests/simulation/scrub/scrub_world.h"
 #include "tests/simulation/space/space_world.h"
@@ -29,6 +30,7 @@ std::vector<NamedWorld> AllWorlds() {
       {"assembly", RunAssemblyWorld, {}, 5},
       {"scrub", RunScrubWorld, RequiredScrubMarks(), 20, kScrubRegressions},
       {"rollback", RunRollbackWorld, RequiredRollbackMarks(), 20},
+      {"fork", RunForkWorld, {}, 3},
       {"repair", RunRepairWorld, RequiredRepairMarks(), 20},
       {"upgrade", RunUpgradeWorld, RequiredUpgradeMarks(), 20},
       {"moving", RunMovingWorld, RequiredMovingMarks(), 20},
