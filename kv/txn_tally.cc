@@ -17,7 +17,7 @@ uint64_t BytesReturnedBy(const CommandResult& result, const TxnBody& body) {
 
 TxnTally::TxnTally(const TxnBody& body, const Limits& limits)
     : body_(body),
-      max_bytes_(limits.max_command_bytes),
+      max_bytes_(body.LimitsUnder(limits).bytes),
       results_(body.operations.size() + body.call.commands.size()),
       counts_(body.ranges.size()) {
   slots_.reserve(results_.size());

@@ -23,12 +23,15 @@ using redis::Item;
 class ShardStore final : public redis::Store {
  public:
   // The shard's clock may have stood for `stood_ms_max` since its last entry.
-  ShardStore(const CommandScope& scope, uint64_t stood_ms_max)
-      : scope_(scope), keys_(scope), stood_ms_max_(stood_ms_max) {}
+  ShardStore(const CommandScope& scope, uint64_t stood_ms_max, uint64_t most_bytes = 0)
+      : scope_(scope),
+        keys_(scope),
+        stood_ms_max_(stood_ms_max),
+        exhausted_above_(std::max<uint64_t>(most_bytes, 256 << 20)) {}
 
   const absl::Status& status() const { return status_; }
   // Even one command can handle too much. The store then does nothing more, and the call is void.
-  bool IsExhausted() const { return bytes_handled() > (256 << 20); }
+  bool IsExhausted() const { return bytes_handled() > exhausted_above_; }
 
   std::optional<Item> Find(std::string_view key) override {
     if (IsExhausted()) return std::nullopt;
@@ -175,6 +178,7 @@ class ShardStore final : public redis::Store {
   const CommandScope& scope_;
   KeyRows keys_;
   const uint64_t stood_ms_max_;
+  const uint64_t exhausted_above_;
   const uint64_t spent_before_ = scope_.budget.spent();
   std::optional<Random> random_;
   absl::Status status_;
@@ -214,11 +218,11 @@ bool IsTooLargeToCommit(const redis::Call& call, const std::vector<redis::Reply>
 }
 
 absl::StatusOr<CommandResult> RunCall(const redis::Call& call, const CommandScope& scope,
-                                      bool are_effects) {
+                                      uint64_t most_bytes, bool are_effects) {
   // A call that handles too much is undone.
   NestedScope nested(scope);
-  ShardStore store(nested.scope(), /*stood_ms_max=*/0);
-  std::optional<std::vector<redis::Reply>> replies = redis::Run(call, store);
+  ShardStore store(nested.scope(), /*stood_ms_max=*/0, most_bytes);
+  std::optional<std::vector<redis::Reply>> replies = redis::Run(call, store, most_bytes);
   FLOTILLA_RETURN_IF_ERROR(store.status());
   if (store.IsExhausted()) return CommandResult{.code = ResultCode::kTooLarge};
   CommandResult result{.conditions_held = replies.has_value()};
@@ -240,13 +244,14 @@ absl::StatusOr<CommandResult> RunCall(const redis::Call& call, const CommandScop
 
 }  // namespace
 
-absl::StatusOr<CommandResult> ApplyRedisCall(const redis::Call& call, const CommandScope& scope) {
-  return RunCall(call, scope, /*are_effects=*/false);
+absl::StatusOr<CommandResult> ApplyRedisCall(const redis::Call& call, const CommandScope& scope,
+                                             uint64_t most_bytes) {
+  return RunCall(call, scope, most_bytes, /*are_effects=*/false);
 }
 
-absl::StatusOr<CommandResult> ApplyRedisEffects(const redis::Call& call,
-                                                const CommandScope& scope) {
-  return RunCall(call, scope, /*are_effects=*/true);
+absl::StatusOr<CommandResult> ApplyRedisEffects(const redis::Call& call, const CommandScope& scope,
+                                                uint64_t most_bytes) {
+  return RunCall(call, scope, most_bytes, /*are_effects=*/true);
 }
 
 absl::StatusOr<std::vector<std::string>> ReadRedisCall(const redis::Call& call, uint32_t keyspace,

@@ -14,11 +14,13 @@
 namespace flotilla::kv {
 
 // All take a valid call. An error is the engine's.
-absl::StatusOr<CommandResult> ApplyRedisCall(const redis::Call& call, const CommandScope& scope);
+absl::StatusOr<CommandResult> ApplyRedisCall(const redis::Call& call, const CommandScope& scope,
+                                             uint64_t most_bytes = redis::kHandledBytesMax);
 // For commands that a script has seen succeed. If one fails here, because the node's size limits
 // are wider than the shard's, all are undone. Their replies are left empty. If the last command
 // stores a key, the result has its version.
-absl::StatusOr<CommandResult> ApplyRedisEffects(const redis::Call& call, const CommandScope& scope);
+absl::StatusOr<CommandResult> ApplyRedisEffects(const redis::Call& call, const CommandScope& scope,
+                                                uint64_t most_bytes = redis::kHandledBytesMax);
 absl::StatusOr<std::vector<std::string>> ReadRedisCall(const redis::Call& call, uint32_t keyspace,
                                                        const storage::StateReader& state,
                                                        const AppliedState& as_of);

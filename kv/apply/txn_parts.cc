@@ -30,9 +30,6 @@ namespace flotilla::kv {
 
 namespace {
 
-// A transaction may read this much in one shard. The number is part of the log's meaning.
-constexpr uint64_t kMaxBytesPerPart = 64 << 20;
-
 // Runs the stages of one transaction in one shard. A stage that sets `refusal` ends it.
 class PartRunner {
  public:
@@ -211,9 +208,9 @@ class PartRunner {
   }
 
   absl::StatusOr<CommandResult> RunCommands(CommandScope scope) const {
-    if (body_.call.unix_ms == 0) return ApplyRedisCall(body_.call, scope);
+    if (body_.call.unix_ms == 0) return ApplyRedisCall(body_.call, scope, limits_.handled_bytes);
     scope.unix_ms = body_.call.unix_ms;
-    return ApplyRedisEffects(body_.call, scope);
+    return ApplyRedisEffects(body_.call, scope, limits_.handled_bytes);
   }
 
   // Also collects the rows that they leave.
@@ -229,7 +226,7 @@ class PartRunner {
                               CollectIntents(KeysWritten(result), nested.changes(), scope_));
     intents_ = std::move(collected.intents);
     intent_bytes_ = collected.bytes;
-    if (intent_bytes_ > scope_.limits.max_command_bytes) refusal_ = {.code = ResultCode::kTooLarge};
+    if (intent_bytes_ > limits_.bytes) refusal_ = {.code = ResultCode::kTooLarge};
     return result;
   }
 
@@ -249,7 +246,7 @@ class PartRunner {
         for (const CommandResult& one : result.nested) returned_bytes += BytesReturnedBy(one, own);
       }
       if (result.code != ResultCode::kOk || !IsWithinLimits() ||
-          std::max<uint64_t>(intent_bytes_, returned_bytes) > scope_.limits.max_command_bytes) {
+          std::max<uint64_t>(intent_bytes_, returned_bytes) > limits_.bytes) {
         return refusal_.emplace(CommandResult{.code = ResultCode::kTooLarge});
       }
       FLOTILLA_CHECK_EQ(result.nested.size(), count);
@@ -283,7 +280,8 @@ class PartRunner {
   const TxnBody& body_;
   const sharding::SlotRange slots_;
   const CommandScope& scope_;
-  const uint64_t spent_max_ = scope_.budget.spent() + kMaxBytesPerPart;
+  const TxnLimits limits_ = body_.LimitsUnder(scope_.limits);
+  const uint64_t spent_max_ = scope_.budget.spent() + limits_.handled_bytes;
   size_t rows_counted_ = 0;
   std::optional<CommandResult> refusal_;
   std::vector<uint64_t> counts_;

@@ -17,6 +17,17 @@ namespace flotilla::kv::redis {
 // A command's name in lower case, and its arguments.
 using Words = std::vector<std::string>;
 
+// A call stops once it has read and written this much. The number is part of the log's meaning.
+inline constexpr uint64_t kHandledBytesMax = 64 << 20;
+
+// What a command counts towards the size of a transaction. It is at least its encoded size.
+inline size_t RequestBytesOf(const Words& words) {
+  constexpr size_t kBytesPerWord = 8;
+  size_t bytes = 0;
+  for (const std::string& word : words) bytes += kBytesPerWord + word.size();
+  return bytes;
+}
+
 // Returns the key whose slot runs the command. Precondition: it has an argument.
 const std::string& RoutingKeyOf(const Words& words);
 
@@ -91,6 +102,10 @@ struct KeyToCopy {
   // Also `walk_fields` fields in the order of their cursors, from this one on.
   uint64_t walk_from = 0;
   uint64_t walk_fields = 0;
+
+  // As `walk_from`, it asks for none of the fields of a small hash. An older shard sends them
+  // anyway.
+  static constexpr uint64_t kNoFields = UINT64_MAX;
 
   static void Fields(auto& self, auto& codec) {
     codec(self.key, self.fields, self.walk_from, self.walk_fields);

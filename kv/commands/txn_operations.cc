@@ -24,7 +24,17 @@ redis::Call WithCommands(const redis::Call& call, std::vector<redis::Words> comm
           .unix_ms = call.unix_ms};
 }
 
+// With all that its encoding adds, such a transaction still fits into a message between peers.
+constexpr size_t kLargestTxnBytes = 16 << 20;
+
 }  // namespace
+
+TxnLimits::TxnLimits(const Limits& limits, bool may_be_large)
+    : keys((may_be_large ? 512 : 16) * limits.max_operations),
+      commands(4 * keys),
+      bytes(may_be_large ? std::min(4 * limits.max_command_bytes, kLargestTxnBytes)
+                         : limits.max_command_bytes),
+      handled_bytes(may_be_large ? 1 << 30 : redis::kHandledBytesMax) {}
 
 void TxnBody::ListKeys(KeyVisitor use) const {
   for (const Condition& condition : conditions) use({Access::kRead, condition.key});
@@ -44,16 +54,17 @@ bool TxnBody::Grows() const {
 }
 
 void TxnBody::Validate(Validator& check) const {
-  const size_t most = MaxTxnOperations(check.limits());
+  const TxnLimits most = LimitsUnder(check.limits());
   check.AllowAnySlots();
+  if (may_be_large) check.AllowTxnBytes(most.bytes);
   check.Require(!conditions.empty() || !ranges.empty() || !operations.empty() ||
                     !call.commands.empty() || !reserved_keys.empty(),
                 "a transaction without conditions and operations");
-  check.Limit("a transaction, in operations,", operations.size(), most);
-  check.Limit("a transaction, in conditions,", conditions.size(), most);
+  check.Limit("a transaction, in operations,", operations.size(), most.keys);
+  check.Limit("a transaction, in conditions,", conditions.size(), most.keys);
   check.Limit("a transaction, in ranges,", ranges.size(), kMaxTxnRanges);
-  check.Limit("a transaction, in commands,", call.commands.size(), MaxTxnCommands(check.limits()));
-  check.Limit("a reservation, in keys,", reserved_keys.size(), most);
+  check.Limit("a transaction, in commands,", call.commands.size(), most.commands);
+  check.Limit("a reservation, in keys,", reserved_keys.size(), most.keys);
   check.Require(operations.empty() || call.commands.empty(), "both operations and Redis commands");
   check.Require(!reservation.has_value() || reservation->is_reservation(),
                 "a malformed reservation");
@@ -93,7 +104,7 @@ void TxnBody::ListKeysIn(const sharding::SlotRange& slots, KeyVisitor use) const
 }
 
 TxnBody TxnBody::PartIn(const sharding::SlotRange& slots) const {
-  TxnBody part{.ranges = ranges, .reservation = reservation};
+  TxnBody part{.ranges = ranges, .reservation = reservation, .may_be_large = may_be_large};
   for (const Condition& condition : conditions) {
     if (slots.Contains(sharding::SlotOf(condition.key))) part.conditions.push_back(condition);
   }

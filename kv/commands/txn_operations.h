@@ -9,6 +9,7 @@
 #ifndef FLOTILLA_KV_COMMANDS_TXN_OPERATIONS_H_
 #define FLOTILLA_KV_COMMANDS_TXN_OPERATIONS_H_
 
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -16,6 +17,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/clock.h"
 #include "kv/commands/condition.h"
 #include "kv/commands/definition.h"
 #include "kv/commands/key_operations.h"
@@ -31,10 +33,18 @@ inline constexpr size_t kMaxTxnRanges = 16;
 // Counting a transaction's ranges may visit this many rows in one shard.
 inline constexpr size_t kMaxRowsCounted = 10'000;
 
-// A transaction may have this many operations, and as many conditions: 4,096 by default.
-inline size_t MaxTxnOperations(const Limits& limits) { return 16 * limits.max_operations; }
-// It may have this many Redis commands instead of operations: 16,384 by default.
-inline size_t MaxTxnCommands(const Limits& limits) { return 4 * MaxTxnOperations(limits); }
+// What one transaction may have. The numbers are part of the log's meaning.
+struct TxnLimits {
+  TxnLimits(const Limits& limits, bool may_be_large);
+
+  size_t keys;             // operations, and as many conditions
+  size_t commands;         // Redis commands, in place of operations
+  size_t bytes;            // each of the request, the written rows and the answer
+  uint64_t handled_bytes;  // what it reads and writes in one shard
+};
+
+// How much longer than usual the steps of a transaction of this encoded size may take.
+inline Duration ExtraTimeForTxn(size_t bytes) { return std::chrono::seconds(bytes >> 20); }
 
 // The condition that [from, to) has exactly `count` keys, in all shards together.
 struct RangeCount {
@@ -60,10 +70,14 @@ struct TxnBody {
   // Set if several callers share the commit (decision 46): the number of operations or commands
   // that each has, in their order. Each caller's writes then have their own events.
   std::optional<std::vector<uint32_t>> shares{};
+  // Raises its limits, for the scripts and MULTIs of job queues (decision 40). A node sets it only
+  // once all nodes can decode it. VersionNeeded ignores it, so that a leader that learns of the
+  // upgrade late does not refuse the transaction.
+  bool may_be_large = false;
 
   static void Fields(auto& self, auto& codec) {
     codec(self.conditions, self.ranges, self.operations, self.call, self.reserved_keys);
-    codec.Flags(self.reservation, self.shares);
+    codec.Flags(self.reservation, self.shares, self.may_be_large);
     if (self.reservation.has_value()) codec(*self.reservation);
     if (self.shares.has_value()) codec(*self.shares);
   }
@@ -71,6 +85,7 @@ struct TxnBody {
   bool Grows() const;
   void Validate(Validator& check) const;
   uint32_t VersionNeeded() const { return shares.has_value() ? 4 : call.VersionNeeded(); }
+  TxnLimits LimitsUnder(const Limits& limits) const { return {limits, may_be_large}; }
 
   // The slots of its keys and ranges, as ascending and disjoint slot ranges. A range has all slots,
   // unless its keys share a hash tag.

@@ -81,7 +81,11 @@ void Validator::LeaseSlot(sharding::Slot slot) {
 }
 
 absl::Status Validator::Finish() {
-  if (is_atomic_) Limit("a command, in bytes,", bytes_, limits_.max_command_bytes);
+  if (txn_bytes_.has_value()) {
+    Limit("a transaction, in bytes,", bytes_, *txn_bytes_);
+  } else if (is_atomic_) {
+    Limit("a command, in bytes,", bytes_, limits_.max_command_bytes);
+  }
   return std::move(status_);
 }
 

@@ -45,6 +45,8 @@ class Validator {
   void RequireAtomic() { is_atomic_ = true; }
   // Lifts the first of those two rules.
   void AllowAnySlots() { allows_any_slots_ = true; }
+  // Replaces the limit of the second.
+  void AllowTxnBytes(size_t bytes) { txn_bytes_ = bytes; }
   // Returns the first failure, as kInvalidArgument.
   absl::Status Finish();
 
@@ -57,6 +59,7 @@ class Validator {
   bool is_atomic_ = false;
   bool allows_any_slots_ = false;
   size_t bytes_ = 0;  // of the keys and values so far
+  std::optional<size_t> txn_bytes_;
   std::optional<sharding::Slot> lease_slot_;
   std::string_view first_key_;
   std::optional<sharding::Slot> slot_;  // of first_key_; computed once there is a second key

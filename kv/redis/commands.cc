@@ -176,9 +176,8 @@ bool AnyHas(const Call& call, Trait trait) {
   });
 }
 
-std::optional<std::vector<Reply>> Run(const Call& call, Store& store) {
+std::optional<std::vector<Reply>> Run(const Call& call, Store& store, uint64_t most_bytes) {
   FLOTILLA_LIMIT(size_t, kEnoughBytes, 1 << 20, 1);
-  constexpr uint64_t kHandledBytesMax = 64 << 20;
   for (const WatchedKey& watched : call.watched) {
     if (store.Find(watched.key).value_or(Item()).version != watched.version) return std::nullopt;
   }
@@ -186,7 +185,7 @@ std::optional<std::vector<Reply>> Run(const Call& call, Store& store) {
   replies.reserve(call.commands.size());
   size_t bytes = 0;
   for (const Words& words : call.commands) {
-    if (store.bytes_handled() >= kHandledBytesMax) break;
+    if (store.bytes_handled() >= most_bytes) break;
     if (bytes >= kEnoughBytes && !call.is_transaction) break;
     const Command* const command = WellFormedCommand(words);
     FLOTILLA_CHECK_MSG(command != nullptr, "a call runs without validation");

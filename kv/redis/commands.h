@@ -89,9 +89,10 @@ const Command& LifetimeCommand();
 const Command* FindCommand(std::string_view name);
 bool AnyHas(const Call& call, Trait trait);
 
-// Runs a valid call, and stops early once it has handled 64 MiB. Returns nullopt if a watched key
-// has changed.
-std::optional<std::vector<Reply>> Run(const Call& call, Store& store);
+// Runs a valid call, and stops early once it has handled `most_bytes`. Returns nullopt if a watched
+// key has changed.
+std::optional<std::vector<Reply>> Run(const Call& call, Store& store,
+                                      uint64_t most_bytes = kHandledBytesMax);
 
 }  // namespace flotilla::kv::redis
 

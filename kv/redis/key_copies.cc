@@ -67,7 +67,7 @@ void CopyFields(const KeyToCopy& asked, Store& store, CopiedKey& copy, uint64_t&
     bytes += kBytesPerCopiedField + name.size() + value.size();
     return bytes <= kReplyBytesMax;
   };
-  const bool is_small = IsCopiedWhole(hash);
+  const bool is_small = IsCopiedWhole(hash) && asked.walk_from != KeyToCopy::kNoFields;
   if (is_small || asked.walk_fields > 0) {
     copy.walk_from = is_small ? 0 : asked.walk_from;
     copy.walk_to = UINT64_MAX;
@@ -161,7 +161,8 @@ void KeyCopies::Add(const KeyToCopy& asked, std::string_view encoded) {
   if (copied.walk_to == 0) return;
   if (copied.walk_from != copy.to) copy.from = copied.walk_from;
   copy.to = copied.walk_to;
-  if (is_new) copy.walked = {asked.key, {}, asked.walk_from, asked.walk_fields};
+  if (is_new && asked.walk_fields > 0)
+    copy.walked = {asked.key, {}, asked.walk_from, asked.walk_fields};
 }
 
 void KeyCopies::AddItem(const std::string& key, Item item, Entry& entry) {
@@ -183,6 +184,12 @@ void KeyCopies::Load(std::vector<KeyToCopy> keys) {
   const absl::StatusOr<std::vector<std::string>> copies = source_.Fetch(keys);
   status_ = copies.status();
   for (size_t i = 0; i < keys.size() && copies.ok(); ++i) Add(keys[i], copies->at(i));
+}
+
+bool KeyCopies::TryLoad(std::vector<KeyToCopy> keys) {
+  if (!status_.ok()) return false;
+  Load(std::move(keys));
+  return std::exchange(status_, absl::OkStatus()).ok();
 }
 
 // Only the first field is needed, or else the first of the walk. If the shard finds the answer too

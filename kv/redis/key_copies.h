@@ -63,6 +63,8 @@ class KeyCopies final : public Store {
   void Add(const KeyToCopy& asked, std::string_view encoded);
   // Fetches several missing keys at once.
   void Load(std::vector<KeyToCopy> keys);
+  // The same for new keys that may not be needed, so an error does not last.
+  bool TryLoad(std::vector<KeyToCopy> keys);
 
   // After an error nothing more is fetched, and what is missing counts as absent.
   const absl::Status& status() const { return status_; }

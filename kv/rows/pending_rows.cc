@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "base/check.h"
+#include "base/limit.h"
 #include "base/status_macros.h"
 
 namespace flotilla::kv {
@@ -12,7 +13,10 @@ namespace flotilla::kv {
 using storage::WriteBatch;
 
 PendingRows::PendingRows(const RowSource& below, WriteBatch& batch)
-    : below_(below), batch_(batch), index_(0, Hash{{&batch}}, Equal{{&batch}}) {}
+    : below_(below),
+      batch_(batch),
+      index_(0, Hash{{&batch}}, Equal{{&batch}}),
+      ordered_(Less{{&batch}}) {}
 
 void PendingRows::IndexNewRows() const {
   // Only this object writes to the batch, and it only appends.
@@ -31,9 +35,18 @@ absl::StatusOr<std::optional<std::string>> PendingRows::Get(const std::string& k
 
 void PendingRows::ListChanges(const std::string& from, const std::string& to,
                               Changes& changes) const {
+  FLOTILLA_LIMIT(size_t, kWalksBeforeOrdering, 32, 1);
   IndexNewRows();
-  for (const WriteBatch::Operation& change : batch_.operations()) {
-    if (from <= change.key && change.key < to) changes.push_back(&change);
+  const auto& all = batch_.operations();
+  if (++walks_ <= kWalksBeforeOrdering) {
+    for (const WriteBatch::Operation& change : all) {
+      if (from <= change.key && change.key < to) changes.push_back(&change);
+    }
+  } else {
+    while (ordered_.size() < indexed_) ordered_.insert(ordered_.size());
+    for (auto at = ordered_.lower_bound(std::string_view(from));
+         at != ordered_.end() && all[*at].key < to; ++at)
+      changes.push_back(&all[*at]);
   }
   below_.ListChanges(from, to, changes);
 }

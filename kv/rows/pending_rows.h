@@ -9,6 +9,7 @@
 
 #include <cstddef>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -93,6 +94,12 @@ class PendingRows final : public RowSource {
       return KeyOf::operator()(a) == KeyOf::operator()(b);
     }
   };
+  struct Less : KeyOf {
+    template <typename A, typename B>
+    bool operator()(const A& a, const B& b) const {
+      return KeyOf::operator()(a) < KeyOf::operator()(b);
+    }
+  };
 
   void IndexNewRows() const;
 
@@ -101,6 +108,9 @@ class PendingRows final : public RowSource {
   // Of the first `indexed_` writes, no two of which are of one key.
   mutable absl::flat_hash_set<size_t, Hash, Equal> index_;
   mutable size_t indexed_ = 0;
+  // The first of those positions in key order. It pays only for a batch that is walked often.
+  mutable std::set<size_t, Less> ordered_;
+  mutable size_t walks_ = 0;
 };
 
 }  // namespace flotilla::kv

@@ -131,8 +131,10 @@ void Coordinator::OnBegun(std::unique_ptr<Call> call, WriteReply reply) {
   attempt.is_in_order = attempt.call->is_retry || shards == 1;
   const MonoTime now = context_.Now();
   const Duration needed = (attempt.is_in_order ? shards : 1) * finisher_.times().LockLimit(now);
+  const Duration least =
+      kVotingLimit + kv::ExtraTimeForTxn(View(attempt.call->write.request.command).size());
   attempt.voting_ends_at =
-      std::min(deadline, now + std::clamp(needed, kVotingLimit, kLongestVoting));
+      std::min(deadline, now + std::min(std::max(needed, least), kLongestVoting));
   Prepare(id, preparing_.emplace(id, std::move(attempt)).first->second);
 }
 

@@ -122,7 +122,7 @@ std::vector<SharedCommits::Call> SharedCommits::TakeGroup(std::list<Call>& waiti
     bytes += View(waiting.front().write.request.command).size();
     operations += waiting.front().body.size();
     const bool fits = bytes <= std::min(kMaxSharedBytes, limits.max_command_bytes) &&
-                      operations <= kv::MaxTxnOperations(limits);
+                      operations <= kv::TxnLimits(limits, /*may_be_large=*/false).keys;
     if (!fits && !calls.empty()) break;
     calls.push_back(std::move(waiting.front()));
   }

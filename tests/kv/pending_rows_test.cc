@@ -33,5 +33,21 @@ TEST(PendingRows, AWalkThatEndsAtAnUnwrittenRowStillReportsUnreadableOnes) {
   EXPECT_EQ(rows.Walk(state, "a", "z", stop).code(), absl::StatusCode::kDataLoss);
 }
 
+TEST(PendingRows, ListsTheSameChangesHoweverOftenItIsAsked) {
+  const UnreadableState state;
+  const EngineRows below(state);
+  storage::WriteBatch batch;
+  PendingRows rows(below, batch);
+  for (size_t count = 1; count <= 100; ++count) {
+    for (const char* prefix : {"a", "b", "c", "b"}) rows.Put(prefix + std::to_string(count), "");
+    rows.Put("b", std::to_string(count));
+    Changes changes;
+    rows.ListChanges("b", "c1", changes);
+    ASSERT_EQ(changes.size(), count + 1);
+    for (const auto* change : changes)
+      EXPECT_EQ(change->value, change->key == "b" ? std::to_string(count) : "");
+  }
+}
+
 }  // namespace
 }  // namespace flotilla::kv

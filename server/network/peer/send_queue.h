@@ -26,7 +26,7 @@ class SendQueue {
 
   explicit SendQueue(size_t max_bytes) : max_bytes_(max_bytes) {}
 
-  // False when it does not fit.
+  // False when it does not fit. A message of any size fits while the queue is at most half full.
   bool Push(std::string message);
   // Sets whether the peer answers questions. If it does, the queue asks at once to measure the
   // round trip. Otherwise the window is unknown and the queue sends everything.

@@ -49,6 +49,13 @@ TEST_F(SendQueueTest, RefusesWhatDoesNotFit) {
   EXPECT_TRUE(queue.Push("12"));
 }
 
+TEST_F(SendQueueTest, TakesOneMessageThatIsLargerThanTheQueue) {
+  SendQueue queue(10);
+  EXPECT_TRUE(queue.Push("12345"));
+  EXPECT_TRUE(queue.Push(std::string(20, 'a')));
+  EXPECT_FALSE(queue.Push(std::string(20, 'a')));
+}
+
 TEST_F(SendQueueTest, SendsNoMoreThanTheWindowUntilThePeerAnswers) {
   Open();
   const size_t window = SendWindow().size();
