@@ -70,10 +70,12 @@ void WarnOfFixedSettings(const BootstrapPlan& own, const BootstrapPlan& fixed, L
 
 }  // namespace
 
-ClusterJoin::ClusterJoin(Hello hello, DataDir& dir, PeerFile& file, RollbackWatch& rollback,
-                         Clock& clock, Executor& executor, PeerTransport& transport, Logger& logger,
+ClusterJoin::ClusterJoin(Hello hello, std::optional<size_t> value_bytes_of_new_cluster,
+                         DataDir& dir, PeerFile& file, RollbackWatch& rollback, Clock& clock,
+                         Executor& executor, PeerTransport& transport, Logger& logger,
                          Random random, Listener& listener)
     : hello_(std::move(hello)),
+      value_bytes_of_new_cluster_(value_bytes_of_new_cluster),
       dir_(dir),
       file_(file),
       rollback_(rollback),
@@ -86,8 +88,16 @@ ClusterJoin::ClusterJoin(Hello hello, DataDir& dir, PeerFile& file, RollbackWatc
 
 ClusterJoin::~ClusterJoin() { executor_.Cancel(timer_); }
 
+void ClusterJoin::WarnOfOtherSettings() {
+  const BootstrapPlan& fixed = dir_.identity().plan;
+  BootstrapPlan own = hello_.plan;
+  if (value_bytes_of_new_cluster_.has_value())
+    own.limits.max_value_bytes = std::max(own.limits.max_value_bytes, fixed.limits.max_value_bytes);
+  WarnOfFixedSettings(own, fixed, logger_);
+}
+
 void ClusterJoin::Start() {
-  if (joined()) WarnOfFixedSettings(hello_.plan, dir_.identity().plan, logger_);
+  if (joined()) WarnOfOtherSettings();
   if (!file_.was_read()) {
     for (const NodeAddress& initial_node : dir_.identity().initial_members) {
       if (initial_node.node != hello_.self.node) peers_.emplace(initial_node.node, initial_node);
@@ -422,7 +432,10 @@ void ClusterJoin::MaybeForm() {
   std::vector<NodeAddress> members;
   for (const auto& [node, address] : initial_nodes) members.push_back(address);
   logger_.Info("cluster_formed", {{"founders", members.size()}});
-  Save(ClusterId(random_.Next() | 1), std::move(members), hello_.plan, VersionOfAllListed());
+  BootstrapPlan plan = hello_.plan;
+  if (value_bytes_of_new_cluster_.has_value() && VersionOfAllListed() >= kv::kVersionWithLargeTxns)
+    plan.limits.max_value_bytes = *value_bytes_of_new_cluster_;
+  Save(ClusterId(random_.Next() | 1), std::move(members), plan, VersionOfAllListed());
 }
 
 // A new cluster begins at the newest version that all its initial nodes support.
@@ -447,7 +460,7 @@ void ClusterJoin::Save(ClusterId cluster, std::vector<NodeAddress> initial_nodes
     return;
   }
   logger_.Info("cluster_joined", {{"cluster", cluster}});
-  WarnOfFixedSettings(hello_.plan, dir_.identity().plan, logger_);
+  WarnOfOtherSettings();
   listener_.OnClusterVersion(dir_.identity().cluster_version);
   last_refusal_.clear();
   for (const NodeAddress& initial_node : dir_.identity().initial_members) {

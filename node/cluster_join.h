@@ -71,9 +71,9 @@ class ClusterJoin {
   };
 
   // `hello` says what to tell peers; its cluster, version and initial nodes are filled in here.
-  ClusterJoin(Hello hello, DataDir& dir, PeerFile& file, RollbackWatch& rollback, Clock& clock,
-              Executor& executor, PeerTransport& transport, Logger& logger, Random random,
-              Listener& listener);
+  ClusterJoin(Hello hello, std::optional<size_t> value_bytes_of_new_cluster, DataDir& dir,
+              PeerFile& file, RollbackWatch& rollback, Clock& clock, Executor& executor,
+              PeerTransport& transport, Logger& logger, Random random, Listener& listener);
   ~ClusterJoin();
 
   // Begins to ask around, and goes on for life: peers that are not connected may have moved.
@@ -129,10 +129,12 @@ class ClusterJoin {
   void Save(ClusterId cluster, std::vector<NodeAddress> initial_nodes, const BootstrapPlan& plan,
             uint32_t version);
   // What keeps this node from joining: to be described, and logged once.
+  void WarnOfOtherSettings();
   void NoteRefusal(std::string why);
   void Fail(absl::Status status);
 
   const Hello hello_;
+  const std::optional<size_t> value_bytes_of_new_cluster_;  // as in NodeOptions
   DataDir& dir_;
   PeerFile& file_;
   RollbackWatch& rollback_;

@@ -139,9 +139,9 @@ absl::Status NodeImpl::Open() {
     if (replica != nullptr) replica->views().Pin(view, env_.clock.Now());
   }
 
-  join_ = std::make_unique<ClusterJoin>(HelloOf(options_, *dir_), *dir_, *peer_file_, *rollback_,
-                                        env_.clock, env_.executor, env_.transport, env_.logger,
-                                        random_.Split(), *this);
+  join_ = std::make_unique<ClusterJoin>(
+      HelloOf(options_, *dir_), options_.value_bytes_of_new_cluster, *dir_, *peer_file_, *rollback_,
+      env_.clock, env_.executor, env_.transport, env_.logger, random_.Split(), *this);
   upgrade_ = std::make_unique<ClusterUpgrade>(*join_, env_.transport, [this] { return Status(); });
   router_ = std::make_unique<RequestRouter>(*context_, *locator_, *join_, budget_);
   // After a restart its replicas take part at once; peers are found meanwhile.
@@ -296,7 +296,9 @@ void NodeImpl::AdoptSettings() {
   state_.settings = metadata_->Settings();
   const kv::Limits limits = LimitsIn(state_.settings);
   if (limits == before) return;
-  const kv::RaiseLimits raised = RaisedAbove(dir_->identity().plan.limits, limits);
+  kv::RaiseLimits raised = RaisedAbove(dir_->identity().plan.limits, limits);
+  if (options_.value_bytes_of_new_cluster.has_value())
+    raised.max_value_bytes = limits.max_value_bytes;
   options_.limits = raised.AppliedTo(options_.limits);
   for (const auto& [shard, replica] : replicas_->running()) {
     replica->maintenance().ProposeWhenDue(LeaderMaintenance::kNewLimits);

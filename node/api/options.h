@@ -40,6 +40,10 @@ struct NodeOptions {
 
   // The number of shards in a new cluster. Each owns an equal slot range.
   uint32_t initial_shards = 1;
+  // Set if no operator has chosen the limit for values. `limits` then has that of older releases,
+  // whose nodes must agree with it at a bootstrap. A cluster without such nodes begins with this
+  // one, and the node accepts whatever its cluster does.
+  std::optional<size_t> value_bytes_of_new_cluster;
 
   raft::RaftOptions raft;
   Duration tick = std::chrono::milliseconds(50);

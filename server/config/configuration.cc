@@ -204,6 +204,8 @@ absl::StatusOr<Configuration> Configure(const CommandLine& command_line,
   all.insert(all.end(), variables.begin(), variables.end());
   all.insert(all.end(), command_line.flags.begin(), command_line.flags.end());
   FLOTILLA_ASSIGN_OR_RETURN(Configuration configuration, Merge(all));
+  if (!configuration.origins.contains("max-value-size"))
+    configuration.options.node.value_bytes_of_new_cluster = 2 << 20;
   FLOTILLA_RETURN_IF_ERROR(DivideMemory(AvailableMemory(), &configuration));
   FitToVolume(VolumeBytes(configuration.options.node.data_dir), &configuration);
   FLOTILLA_RETURN_IF_ERROR(Validate(configuration.options));

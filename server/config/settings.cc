@@ -283,7 +283,8 @@ constexpr Setting kSettings[] = {
         "The largest key, at most 4KiB. It applies until the cluster's limit is raised."),
     SizeOf<&O::node, &N::limits, &kv::Limits::max_value_bytes>(
         "max-value-size",
-        "The largest value, at most 8MiB. It applies until the cluster's limit is raised."),
+        "The largest value, at most 8MiB. It applies until the cluster's limit is raised. Without "
+        "this setting, a new cluster begins with 2MiB."),
     SizeOf<&O::node, &N::limits, &kv::Limits::max_command_bytes>(
         "max-command-size",
         "The largest write, including all its values, at most 8MiB. It "

@@ -38,13 +38,13 @@ def test_empty_and_oversized_keys_and_values_are_refused_with_limit_and_actual(n
     for request, words in (
             (put(key=b"", value=b"v"), "empty"),
             (put(key=b"k" * 4097, value=b"v"), "4097"),
-            (put(key=b"k", value=b"v" * ((1 << 20) + 1)), "1048577")):
+            (put(key=b"k", value=b"v" * ((2 << 20) + 1)), "2097153")):
         error = refusal_of(node.kv.Put, request)
         assert error.code() == INVALID
         assert words in error.details()
         assert error_of(error).reason == api.error.REASON_INVALID_REQUEST
         assert error_of(error).outcome == api.error.OUTCOME_NOT_APPLIED
-    kv(node).Put(put(key=b"k" * 4096, value=b"v" * (1 << 20)), timeout=10)
+    kv(node).Put(put(key=b"k" * 4096, value=b"v" * (2 << 20)), timeout=10)
 
 
 def test_an_error_that_quotes_half_a_character_can_be_parsed(node):

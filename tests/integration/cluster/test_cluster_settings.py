@@ -31,7 +31,7 @@ def shards(shell: Shell) -> list[dict[str, Any]]:
 def accepts_a_large_value(node: Node, key: bytes) -> bool:
     """The condition fails, so nothing is stored."""
     request = api.kv.CompareAndSwapRequest(condition={"key": key, "value": b"other"},
-                                           value=bytes((1 << 20) + 1))
+                                           value=bytes((2 << 20) + 1))
     try:
         return not retry(lambda: node.kv.CompareAndSwap(request, timeout=10)).succeeded
     except grpc.RpcError as error:

@@ -24,7 +24,7 @@ def test_a_restarted_node_and_a_new_one_name_what_differs(cluster: GrpcCluster) 
     old.start()
     new = cluster.add_node(4, cluster.nodes[:3], changed).start()
     expected = {"shards": (4, 16), "replicas": (5, 3), "max-key-size": (1024, 4096),
-                "max-value-size": (3 << 20, 1 << 20), "max-command-size": (8 << 20, 4 << 20)}
+                "max-value-size": (3 << 20, 2 << 20), "max-command-size": (8 << 20, 4 << 20)}
     wait_until(lambda: warnings_of(old) == warnings_of(new) == expected, "both nodes warn", 60)
     with pytest.raises(grpc.RpcError, match="flotilla cluster settings"):
-        retry(lambda: old.kv.Put(api.kv.PutRequest(key=b"k", value=bytes(2 << 20)), timeout=30), 60)
+        retry(lambda: old.kv.Put(api.kv.PutRequest(key=b"k", value=bytes(3 << 20)), timeout=30), 60)

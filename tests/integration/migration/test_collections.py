@@ -105,7 +105,7 @@ def test_elements_that_exceed_a_reply_together(target: Target) -> None:
 
 def test_a_refused_entry_leaves_the_old_key(target: Target) -> None:
     target.client.set("key", "old")
-    record = json.dumps({"key": "key", "stream": [["1-1", "f" * 2**20, "v" * 2**20]]})
+    record = json.dumps({"key": "key", "stream": [["1-1", "f" * 2**20, "v" * 2**21]]})
     assert subprocess.run([*target.command, "import"], input=record.encode(),
                           capture_output=True).returncode != 0
     assert target.dump() == {b"key": Row(b"old")}

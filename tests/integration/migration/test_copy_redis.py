@@ -19,7 +19,7 @@ from chaos.drills.migration.stores import RedisStore, Row, differences
 from chaos.drills.migration.target import Target
 from web import ADA_PASSWORD, ROOT_PASSWORD, add_users, as_root
 
-TOO_LARGE = b"x" * (2**20 + 1)
+TOO_LARGE = b"x" * (2**21 + 1)
 LATER_MS = int(time.time() + 3600) * 1000
 ROWS = {b"k%d" % number: Row(b"v") for number in range(20)}
 
@@ -56,11 +56,11 @@ def test_large_entries_after_many_small_ones(source: RedisStore, target: Target)
 
 def test_data_arrives_and_the_rest_is_named(source: RedisStore, target: Target) -> None:
     rows = {b"\xff\0\r\n": Row(bytes(range(256))), b"empty": Row(b""), b"ttl": Row(b"1", LATER_MS),
-            b"largest": Row(b"x" * 2**20), b"hash": Row({b"": b"", b"\0": b"\xff"}, LATER_MS),
+            b"largest": Row(b"x" * 2**21), b"hash": Row({b"": b"", b"\0": b"\xff"}, LATER_MS),
             b"large hash": Row({b"%d" % n: b"y" * 900 for n in range(6000)}, LATER_MS)}
-    source.write({**rows, b"": Row(b"1"), b"k" * 4097: Row(b"1"), b"big": Row(b"x" * (2**20 + 1)),
+    source.write({**rows, b"": Row(b"1"), b"k" * 4097: Row(b"1"), b"big": Row(b"x" * (2**21 + 1)),
                   b"big field": Row({b"a": b"1", b"b": b"x" * 9_000_000})})
-    source.client.xadd("big entry", {"a": b"x" * 2**20, "b": b"x" * 2000})
+    source.client.xadd("big entry", {"a": b"x" * 2**21, "b": b"x" * 2000})
     changes = source.client.info()["rdb_changes_since_last_save"]
     assert target.findings("--from", source.url) == {
         "": "empty key", "k" * 4097: "key too long", "big": "value too large",

@@ -428,7 +428,7 @@ def test_the_throttle_covers_the_logs_of_all_shards(site: MakeSite) -> None:
 def test_lower_limits_are_refused_while_the_cluster_still_serves(site: MakeSite) -> None:
     old, new = site("--shards=1", size=1), site("--shards=2", "--max-value-size=64KiB", size=1)
     old.run("flotilla put k v && flotilla backup create b")
-    assert "--max-value-size 1048576" in new.refusal("restore b")
+    assert "--max-value-size 2097152" in new.refusal("restore b")
     new.run(FILL)
 
 

@@ -104,7 +104,7 @@ def test_bad_arguments(client: Client) -> None:
         ("not dict", lambda: client.put("k", {"a": 1})),
         ("list of keys", lambda: client.get_many("key")),
         ("key", lambda: client.put("", "v")),
-        ("1048576|1 MiB", lambda: client.put("k", bytes(2 << 20))),
+        ("2097152", lambda: client.put("k", bytes(3 << 20))),
         ("too large", lambda: client.put("k", bytes(20 << 20))),
         ("too large", lambda: client.watch(bytes(20 << 20))),
         ("too large", lambda: next(client.scan(bytes(20 << 20)))),

@@ -28,7 +28,7 @@ def test_a_size_error_discards_the_transaction(wires: list[Wire]) -> None:
     "'hset', 'results', job, half .. half", "'set', half, job", "'append', 'log', half",
     "'xadd', 'events', '*', job, half, 'more', half"])
 def test_a_script_that_cannot_store_its_result_keeps_the_job(wires: list[Wire], store: str) -> None:
-    wires[0].pipeline([["rpush", "jobs", 1], ["set", "log", "x" * 600_000]])
+    wires[0].pipeline([["rpush", "jobs", 1], ["set", "log", "x" * 1_200_000]])
     script = "local job, half = redis.call('lpop', 'jobs'), redis.call('get', 'log')"
     assert wires[0]("eval", f"{script} redis.call({store})", 0).startswith(b"-ERR")
     assert wires[0]("llen", "jobs") == b":1\r\n"
