@@ -1,7 +1,7 @@
 """Three nodes beside one Redis, in interleaved rounds. Usage: make bench-redis
 
-ONLY=set,get,set_p16,get_p16,lock,limiter,queue,celery,zadd,rank_cost,pop_cost picks cases, and the
-last line then has only their figures.
+ONLY=set,get,set_p16,get_p16,lock,limiter,queue,celery,celery_tagged,zadd,rank_cost,pop_cost picks
+cases, and the last line then has only their figures.
 
 The last line is JSON, for clients that all use one node's port. Each figure is the median of the
 rounds, and each ratio the median of the rounds' own ratios. Above 1, Flotilla is faster.
@@ -14,7 +14,7 @@ import itertools
 import json
 import pathlib
 import tempfile
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 
 from bench.suite import machine, redis_collections, redis_load, redis_scripts
 from bench.suite.case import Report
@@ -28,12 +28,13 @@ QUIET_SECONDS_MAX = 10
 # Each is a test of redis-benchmark and the depth of its pipeline.
 CASES = {"set": ("set", 1), "get": ("get", 1), "set_p16": ("set", 16), "get_p16": ("get", 16)}
 SCRIPTS = {"lock": redis_scripts.locks, "limiter": redis_scripts.limiter}
-COLLECTIONS = {"queue": redis_collections.queue, "celery": redis_collections.celery,
-               "zadd": redis_collections.zadd}
+COLLECTIONS: dict[str, Callable[[Server, float], Report]] = {
+    "queue": redis_collections.queue, "celery": redis_collections.celery,
+    "celery_tagged": redis_collections.celery_tagged, "zadd": redis_collections.zadd}
 COSTS = {"rank_cost": redis_collections.rank_cost, "pop_cost": redis_collections.pop_cost}
 LAST_LINE = ("set_per_s", "set_ratio", "get_per_s", "get_ratio", "set_p16_ratio", "get_p16_ratio",
              "cpu_us_per_set", "lock_ratio", "limiter_ratio", "queue_ratio", "zadd_ratio",
-             "celery_ratio", "pop_cost_ratio", "rank_cost_ratio")
+             "celery_ratio", "celery_tagged_ratio", "pop_cost_ratio", "rank_cost_ratio")
 # So many random writes leave less than 1 % of the keys absent.
 FILL_REQUESTS = 5 * redis_load.KEYS
 WARM_UP_TURNS = 60
@@ -96,7 +97,7 @@ def one_round(label: str, names: Sequence[str], seconds: float) -> Round:
                 reports[name] = report
                 latency = (f"p50 {report['p50_ms']:6.2f}  p99 {report['p99_ms']:6.2f} ms"
                            if "p50_ms" in report else "")
-                print(f"{label} {name:18} {report['per_s']:8.0f}/s  {latency:25}  "
+                print(f"{label} {name:19} {report['per_s']:8.0f}/s  {latency:25}  "
                       f"CPU {report['server_cpu_us']:5.1f} us{noise_note(report)}", flush=True)
     return reports
 

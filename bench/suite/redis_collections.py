@@ -44,13 +44,14 @@ def zadd(server: Server, seconds: float) -> Report:
     return report
 
 
-def celery(server: Server, seconds: float) -> Report:
+def celery(server: Server, seconds: float, is_tagged: bool = False) -> Report:
     """Counts tasks, from sending the first to reading the last result."""
     # Only this case needs Celery to be installed.
-    from chaos.drills.redis_apps.queues import CeleryQueue
+    from chaos.drills.redis_apps.queues import CeleryQueue, TaggedCeleryQueue
 
+    kind = TaggedCeleryQueue if is_tagged else CeleryQueue
     with (tempfile.TemporaryDirectory() as folder,
-          CeleryQueue(f"redis://{server.host}:{server.ports[0]}", pathlib.Path(folder)) as tasks):
+          kind(f"redis://{server.host}:{server.ports[0]}", pathlib.Path(folder)) as tasks):
         def run(count: int) -> Report:
             began, cpu = time.monotonic(), server.cpu_seconds()
             tasks.enqueue(range(len(tasks.enqueued), len(tasks.enqueued) + count))
@@ -65,6 +66,10 @@ def celery(server: Server, seconds: float) -> Report:
         # The workers' CPU time counts as ours once they have ended.
         tasks.stop_workers()
         return {**report, "other_work": others.share()}
+
+
+def celery_tagged(server: Server, seconds: float) -> Report:
+    return celery(server, seconds, is_tagged=True)
 
 
 def pop_cost(server: Server) -> tuple[Report, Report]:

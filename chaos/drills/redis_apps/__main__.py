@@ -3,7 +3,8 @@ A job is lost if its library accepted it and no worker ran it.
 
 The plain clients and the workers use node 1, and the producers use node 2, while the faults hit the
 shards and the link between them. A scan of all masters may miss a shard whose leader changes, so it
-runs between the faults. The nodes have networks of their own, which needs root.
+runs between the faults. The operations on many jobs at once run before them, through node 2. The
+nodes have networks of their own, which needs root.
 """
 
 import concurrent.futures
@@ -16,8 +17,9 @@ from collections.abc import Callable, Iterator, Sequence
 from chaos.clusters import network_cluster, processes
 from chaos.clusters.node import events_in
 from chaos.clusters.wires import Wires
+from chaos.drills.redis_apps import bulk
 from chaos.drills.redis_apps.queues import CeleryQueue, JobQueue, RqQueue, SidekiqQueue
-from chaos.drills.redis_apps.uses import Uses, Wrong
+from chaos.drills.redis_apps.uses import Uses, Wrong, expect
 from chaos.drills.stage import last_line, scratch
 
 # The shards are few, so that each fault hits most uses. Without the balancer, the leaders stay
@@ -29,6 +31,7 @@ JOBS = int(os.environ.get("JOBS") or 10_000)
 # RQ forks for each job, so it gets fewer.
 JOBS_IN_ROUND = {"Celery": 50, "RQ": 10, "Sidekiq": 50}
 ROUNDS_IN_OUTAGE = 5
+BULK_DATABASE = 2
 NO_ROOT = 3
 
 
@@ -73,6 +76,21 @@ class QueueTrial(Trial):
         self.queue.collect_results()
 
 
+class BulkTrial(Trial):
+    def __init__(self, library: str, url: str) -> None:
+        super().__init__(f"{library} in bulk", self._operate)
+        self._library, self._url = library, url
+        self.lost = 0
+
+    def _operate(self) -> None:
+        operations = bulk.run(self._library, self._url, JOBS)
+        self.lost = max(0, *(one.wanted - one.found for one in operations))
+        print(f"{self._library}, {JOBS} jobs at once:",
+              ", ".join(f"{one.name} {one.seconds:.1f} s" for one in operations), flush=True)
+        for one in operations:
+            expect(f"the jobs after '{one.name}'", one.found, one.wanted)
+
+
 @contextlib.contextmanager
 def repeating(trials: Sequence[Trial]) -> Iterator[None]:
     """Each use succeeds before the block, runs during it, and starts anew after it."""
@@ -102,6 +120,9 @@ class Drill:
         self._plain = [Trial(name, use) for name, use in uses.of_plain_clients().items()]
         self._scan = Trial("redis-py cluster scan", uses.cluster_scan)
         self._queues = [QueueTrial(queue) for queue in queues]
+        # Another database keeps their jobs from the workers, and their keys from the scan.
+        url = f"redis://{cluster.nodes[2].redis}/{BULK_DATABASE}"
+        self._bulk = [BulkTrial(library, url) for library in bulk.PROGRAMS]
 
     def run(self) -> None:
         faults: dict[str, Callable[[], object]] = {
@@ -109,6 +130,8 @@ class Drill:
             "the link between nodes 1 and 2 is cut": self._cut_link,
             f"node {VICTIM}, which leads the most shards, is killed":
                 lambda: self._cluster.kill(VICTIM)}
+        for operations in self._bulk:
+            operations.run()
         for trial in self._queues:
             trial.queue.start_workers()
         for step, (what, fault) in enumerate(faults.items(), 1):
@@ -126,7 +149,7 @@ class Drill:
         self._kill_all([trial for trial in self._queues if trial.error is None])
 
     def report(self) -> bool:
-        trials = [*self._plain, self._scan, *self._queues]
+        trials = [*self._plain, self._scan, *self._queues, *self._bulk]
         for trial in trials:
             print(f"{trial.name:26} {trial.rounds:3} times right"
                   + (f", then {trial.error!r}" if trial.error else ""))
@@ -136,9 +159,10 @@ class Drill:
                 print(processes.tail(each.queue.log))
         working = sum(trial.error is None for trial in trials)
         lost = sum(len(trial.queue.lost()) for trial in self._queues)
+        lost += sum(trial.lost for trial in self._bulk)
         last_line(uses=len(trials), working=working,
                   wrong=sum(isinstance(trial.error, Wrong) for trial in trials),
-                  jobs=self._jobs(), jobs_lost=lost)
+                  jobs=self._jobs(), jobs_at_once=JOBS, jobs_lost=lost)
         return working == len(trials) and lost == 0
 
     def _jobs(self) -> int:

@@ -94,6 +94,7 @@ class JobQueue(abc.ABC):
 
 class CeleryQueue(JobQueue):
     name = "Celery"
+    worker_module = "celery_worker"
 
     def __enter__(self) -> Self:
         # These variables would override the arguments.
@@ -112,9 +113,15 @@ class CeleryQueue(JobQueue):
         return handle.result if handle.ready() else handle.get(timeout=SECONDS_MAX)
 
     def _worker_command(self) -> list[object]:
-        return [sys.executable, "-B", "-m", "celery", "--app", f"{__package__}.celery_worker",
+        return [sys.executable, "-B", "-m", "celery", "--app", f"{__package__}.{self.worker_module}",
                 "--broker", self._workers_url, "--result-backend", self._workers_url,
                 "worker", "--concurrency=2"]
+
+
+class TaggedCeleryQueue(CeleryQueue):
+    """Only workers use the keys that the settings name."""
+
+    worker_module = "celery_worker:tagged_app"
 
 
 class RqQueue(JobQueue):
