@@ -126,11 +126,11 @@ flotilla_library(server_redis
     core/scripts/evaluation.cc
     core/scripts/expected_reads.cc
     core/scripts/fiber.cc
-    core/scripts/field_guesser.cc
     core/scripts/job_batch.cc
     core/scripts/job_runner.cc
     core/scripts/key_guesser.cc
     core/scripts/key_search.cc
+    core/scripts/name_guesser.cc
     core/scripts/pause_permits.cc
     core/scripts/reservation.cc
     core/scripts/script_thread.cc
@@ -144,6 +144,7 @@ flotilla_library(server_redis
     core/redis/exec.cc
     core/redis/key_counter.cc
     core/redis/keyspace_commands.cc
+    core/redis/limit_refusals.cc
     core/redis/listing_commands.cc
     core/redis/login.cc
     core/redis/node_commands.cc
@@ -161,12 +162,12 @@ flotilla_library(server_redis
     core/scripts/evaluation.h
     core/scripts/expected_reads.h
     core/scripts/fiber.h
-    core/scripts/field_guesser.h
     core/scripts/job.h
     core/scripts/job_batch.h
     core/scripts/job_runner.h
     core/scripts/key_guesser.h
     core/scripts/key_search.h
+    core/scripts/name_guesser.h
     core/scripts/pause_permits.h
     core/scripts/reservation.h
     core/scripts/script_cache.h
@@ -179,6 +180,7 @@ flotilla_library(server_redis
     core/redis/connection.h
     core/redis/exec.h
     core/redis/key_counter.h
+    core/redis/limit_refusals.h
     core/redis/login.h
     core/redis/node_commands.h
     core/redis/pipeline_batch.h
@@ -190,6 +192,7 @@ flotilla_library(server_redis
     core/redis/subscriptions.h
     core/redis/topology.h
     core/redis/vocabulary.h
+    core/redis/watched_keys.h
     core/redis/write_feeds.h
   DEPS
     flotilla::server_gateway

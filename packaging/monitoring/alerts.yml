@@ -152,6 +152,13 @@ groups:
           summary: Node {{ $labels.instance }} refuses connections
           runbook_url: file:///usr/share/doc/flotilla/docs/alerts/connections-refused.md
 
+      - alert: FlotillaRedisLimitExceeded
+        expr: sum by (job, instance, limit) (increase(flotilla_redis_limit_refusals_total[10m])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: Node {{ $labels.instance }} has refused Redis commands for the limit {{ $labels.limit }}
+          runbook_url: file:///usr/share/doc/flotilla/docs/alerts/redis-limit-exceeded.md
+
       - alert: FlotillaCertificateExpiring
         # The second part is for nodes of 0.2.0, which export only the expiry.
         expr: >-

@@ -452,6 +452,28 @@ tests:
         eval_time: 5m
         exp_alerts: []
 
+  - name: FlotillaRedisLimitExceeded fires
+    interval: 1m
+    input_series:
+      - series: flotilla_redis_limit_refusals_total{job="flotilla",instance="a",limit="script"}
+        values: '0x25 1x5'
+    alert_rule_test:
+      - alertname: FlotillaRedisLimitExceeded
+        eval_time: 30m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: flotilla, instance: a, limit: script}
+            exp_annotations:
+              summary: Node a has refused Redis commands for the limit script
+              runbook_url: file:///usr/share/doc/flotilla/docs/alerts/redis-limit-exceeded.md
+  - name: FlotillaRedisLimitExceeded is quiet
+    interval: 1m
+    input_series:
+      - series: flotilla_redis_limit_refusals_total{job="flotilla",instance="a",limit="script"}
+        values: '0x5 1x25'
+    alert_rule_test:
+      - alertname: FlotillaRedisLimitExceeded
+        eval_time: 30m
+        exp_alerts: []
   - name: FlotillaConnectionsRefused fires
     interval: 1m
     input_series:

@@ -136,7 +136,8 @@ void ServerCore::AddRedisService(const node::NodeOptions& node_options) {
           .broken = {options_.requests.stale_reads, options_.requests.no_sessions},
           .input = &input_budget_,
           .sequences = &env_.sequences,
-          .script_limits = options_.script_limits});
+          .script_limits = options_.script_limits,
+          .metrics = &env_.metrics});
 }
 
 }  // namespace flotilla::server

@@ -8,7 +8,6 @@ ROWS = (*LEFT, *WRONG)
 STRINGS = "kv/redis/string_commands.cc"
 KEYS = "kv/redis/key_commands.cc"
 WRITES = "node/replica/serving/replica_writes.cc"
-TRANSACTIONS = "server/core/redis/transaction_commands.cc"
 
 
 def mutant(name: str, wrong: str, file: str, old: str, new: str,
@@ -38,10 +37,7 @@ MUTANTS = [
            "kv/redis/commands.cc", "store.Find(watched.key).value_or(Item()).version",
            "store.Find(watched.key).value_or(Item{.version = watched.version}).version"),
     mutant("second_watch_forgets_a_change", "Watching a key again takes its newer version.",
-           TRANSACTIONS,
-           "if (std::ranges::count(client.watched, keys[i], &kv::redis::WatchedKey::key) > 0)"
-           " continue;",
-           "std::erase_if(client.watched, [&](const auto& one) { return one.key == keys[i]; });"),
+           "server/core/redis/watched_keys.h", "try_emplace", "insert_or_assign"),
     mutant("values_come_in_the_order_of_slots", "MGET over several slots mixes up its values.",
            "server/core/redis/slot_routing.cc", "part.places.push_back((i - 1) / step);",
            "part.places.push_back(found->second * words.size() + i);"),

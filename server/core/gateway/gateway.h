@@ -94,6 +94,7 @@ class Gateway {
   Guard* guard() const { return options_.guard; }
   size_t max_answer_bytes() const { return options_.max_answer_bytes; }
   Clock& clock() { return clock_; }
+  Logger& logger() { return logger_; }
   RequestMetrics& metrics() { return metrics_; }
   AnswerBudget& budget() { return budget_; }
   const SlowRequests& slow_requests() const { return slow_requests_; }

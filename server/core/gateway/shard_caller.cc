@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 
+#include "base/limit.h"
 #include "node/api/errors.h"
 
 namespace flotilla::server {
@@ -54,6 +55,37 @@ void ShardCaller::Read(Caller caller, kv::ReadRequest read, node::ReadLevel leve
   Send(std::make_unique<ReadCall>(
       ReadCall{std::move(read), level, std::move(done),
                BeginAttempts(std::move(caller), gateway_.clock().Now())}));
+}
+
+struct ShardCaller::ManyReads {
+  Caller caller;
+  std::shared_ptr<AuthContext> auth;  // keeps that of the caller alive
+  std::vector<kv::ReadOperation> reads;
+  TakeReply take;
+  Task done;
+  size_t begun = 0;
+  size_t answered = 0;
+};
+
+void ShardCaller::ReadAll(Caller caller, std::vector<kv::ReadOperation> reads, TakeReply take,
+                          Task done) {
+  std::shared_ptr<AuthContext> auth = caller.auth.shared_from_this();
+  ContinueReads(std::make_shared<ManyReads>(ManyReads{
+      std::move(caller), std::move(auth), std::move(reads), std::move(take), std::move(done)}));
+}
+
+void ShardCaller::ContinueReads(const std::shared_ptr<ManyReads>& many) {
+  FLOTILLA_LIMIT(size_t, kReadsAtOnce, 512, 2);
+  if (many->answered == many->reads.size()) return many->done();
+  while (many->begun < std::min(many->reads.size(), many->answered + kReadsAtOnce)) {
+    const size_t position = many->begun++;
+    Read(many->caller, {.operation = std::move(many->reads[position])},
+         node::ReadLevel::kLinearizable, [this, many, position](node::ReadReply reply) {
+           ++many->answered;
+           if (!many->take(position, std::move(reply))) many->reads.resize(many->begun);
+           ContinueReads(many);
+         });
+  }
 }
 
 ShardCaller::Attempts ShardCaller::BeginAttempts(Caller caller, MonoTime now) {
@@ -106,7 +138,8 @@ MonoTime ShardCaller::DeadlineOfAttempt(const WriteCall& write, MonoTime now) co
   const Attempts& attempts = write.attempts;
   const MonoTime deadline =
       std::min(attempts.deadline,
-               now + kAttemptLimits[std::min(attempts.timed_out, kAttemptLimits.size() - 1)]);
+               now + kAttemptLimits[std::min(attempts.timed_out, kAttemptLimits.size() - 1)] +
+                   write.extra_time);
   const MonoTime likely_end = write.began_at + patience_.At(now);
   const bool may_give_up = write.hung_up_at != nullptr && likely_end > now;
   return may_give_up ? std::min(deadline, likely_end) : deadline;
@@ -128,12 +161,13 @@ void ShardCaller::Send(std::unique_ptr<WriteCall> write) {
   if (!command.ok()) return RetryOrFail(std::move(write), node::InvalidRequest(command.status()));
   if (write->ticket.session != nullptr) command->identity = SessionPool::IdentityOf(write->ticket);
   if (attempts.policy->broken.no_sessions) command->identity.session.reset();
-  const MonoTime now = gateway_.clock().Now();
-  const MonoTime deadline = DeadlineOfAttempt(*write, now);
-  write->half_time = now + (deadline - now) / 2;
-  node::WriteRequest request{.context = {.deadline = deadline},
-                             .command = MakeBytes(kv::EncodeCommand(*command))};
+  node::WriteRequest request{.context = {}, .command = MakeBytes(kv::EncodeCommand(*command))};
   write->command = request.command;
+  if (std::holds_alternative<kv::BeginTxn>(command->operation))
+    write->extra_time = kv::ExtraTimeForTxn(View(request.command).size());
+  const MonoTime now = gateway_.clock().Now();
+  request.context.deadline = DeadlineOfAttempt(*write, now);
+  write->half_time = now + (request.context.deadline - now) / 2;
   ClientOperation operation{.request = std::move(request),
                             .weight = std::max(attempts.shared_by, CommandsIn(command->operation)),
                             .joint = attempts.joint,

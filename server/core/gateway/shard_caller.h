@@ -66,6 +66,11 @@ class ShardCaller final : public AnswerSink, public std::enable_shared_from_this
   // `done` runs once, and later. An error's outcome covers all attempts.
   void Write(Caller caller, sharding::Slot slot, kv::Operation operation, node::WriteDone done);
   void Read(Caller caller, kv::ReadRequest read, node::ReadLevel level, node::ReadDone done);
+  // Makes linearizable reads, a few hundred at a time, so that other callers are served meanwhile.
+  // `take` gets each reply with the position of its read. Once it has returned false, no further
+  // read begins. `done` follows the last reply. `reads` is not empty.
+  using TakeReply = absl::AnyInvocable<bool(size_t position, node::ReadReply reply)>;
+  void ReadAll(Caller caller, std::vector<kv::ReadOperation> reads, TakeReply take, Task done);
 
   Gateway& gateway() { return gateway_; }
   // Write may refresh the ranges, which invalidates references into them.
@@ -91,6 +96,7 @@ class ShardCaller final : public AnswerSink, public std::enable_shared_from_this
     Attempts attempts;
     const std::optional<MonoTime>* hung_up_at = nullptr;
     MonoTime began_at;
+    Duration extra_time{};  // for each attempt
     // An overloaded shard that refuses the attempt after this time has let it expire in its queue.
     MonoTime half_time = MonoTime::max();
     SessionPool::Ticket ticket;
@@ -102,6 +108,7 @@ class ShardCaller final : public AnswerSink, public std::enable_shared_from_this
     node::ReadDone done;
     Attempts attempts;
   };
+  struct ManyReads;
   struct Opening {
     std::shared_ptr<SessionPool::Session> session;
     TimerId overdue = 0;
@@ -109,6 +116,7 @@ class ShardCaller final : public AnswerSink, public std::enable_shared_from_this
   using Sent = std::variant<std::unique_ptr<WriteCall>, std::unique_ptr<ReadCall>, Opening>;
 
   static Attempts BeginAttempts(Caller caller, MonoTime now);
+  void ContinueReads(const std::shared_ptr<ManyReads>& many);
   void JoinSession(std::unique_ptr<WriteCall> write, MonoTime now);
   void Open(std::shared_ptr<SessionPool::Session> session, ShardId shard, MonoTime deadline);
   void Send(std::unique_ptr<WriteCall> write);

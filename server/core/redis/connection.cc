@@ -370,6 +370,7 @@ void RedisConnection::DisconnectSubscriber(std::string_view why) {
 }
 
 void RedisConnection::AppendReply(std::string_view reply) {
+  client_.service.limit_refusals.Note(reply, *client_.auth);
   output_.Append(reply);
   CountOutput();
 }
@@ -380,9 +381,8 @@ size_t RedisConnection::FreeInputBytes() const {
 }
 
 size_t RedisConnection::TransactionBytes() const {
-  size_t bytes = client_.transaction.has_value() ? client_.transaction->kept_bytes : 0;
-  for (const kv::redis::WatchedKey& one : client_.watched) bytes += sizeof(one) + one.key.size();
-  return bytes;
+  return client_.watched.memory() +
+         (client_.transaction.has_value() ? client_.transaction->memory : 0);
 }
 
 void RedisConnection::CountInput() {

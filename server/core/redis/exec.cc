@@ -22,8 +22,8 @@ constexpr const char* kWriteReplyTooLarge =
     "-UNKNOWN the write has run, but the replies exceed 10 MiB\r\n";
 // The shards do not tell which limit it was.
 constexpr const char* kLimitsAcrossSlots =
-    " Its replies may have 10 MiB if a hash tag puts its keys in one slot. Across slots, "
-    "max-command-size limits both its replies and its writes.";
+    " Across slots, its size limit also applies to the rows that it writes and to its replies. A "
+    "hash tag that puts its keys in one slot lifts the first of these limits.";
 
 bool StaysIn(const Call& call, sharding::Slot slot) {
   const auto is_in = [slot](const std::string& key) { return sharding::SlotOf(key) == slot; };
@@ -33,8 +33,17 @@ bool StaysIn(const Call& call, sharding::Slot slot) {
          });
 }
 
-kv::BeginTxn AsTxn(Call call) {
-  kv::TxnBody body;
+// Whether a call within one slot may need the limits of a transaction across slots.
+bool IsLong(const Call& call, const kv::Limits& limits) {
+  size_t bytes = 0;
+  for (const Words& words : call.commands) bytes += kv::redis::RequestBytesOf(words);
+  for (const kv::redis::WatchedKey& watched : call.watched) bytes += watched.key.size();
+  return bytes > limits.max_command_bytes ||
+         call.commands.size() + call.watched.size() > limits.max_batch_get;
+}
+
+kv::BeginTxn AsTxn(Call call, bool may_be_large) {
+  kv::TxnBody body{.may_be_large = may_be_large};
   for (auto& [key, version] : std::exchange(call.watched, {})) {
     body.conditions.push_back(
         {.kind = kv::Condition::Kind::kVersion, .key = std::move(key), .version = version});
@@ -93,8 +102,9 @@ class Execution : public std::enable_shared_from_this<Execution> {
     call.RequireAllReplies(client_.service.gateway.node().cluster_version());
     spans_slots_ = !StaysIn(call, sharding::SlotOf(*call.FirstKey()));
     kv::Command command;
-    if (spans_slots_) {
-      command.operation = AsTxn(std::move(call));
+    const bool may_be_large = client_.service.TxnsMayBeLarge();
+    if (spans_slots_ || (may_be_large && IsLong(call, *client_.service.options.limits))) {
+      command.operation = AsTxn(std::move(call), may_be_large);
     } else {
       command.operation = std::move(call);
     }
@@ -173,6 +183,7 @@ class Execution : public std::enable_shared_from_this<Execution> {
     Reply all = ArrayHead(queued_.size());
     auto next = std::make_move_iterator(replies.begin());
     for (const Queued& one : queued_) {
+      const size_t start = all.size();
       if (const kv::redis::Command* const command = one.found.on_keys) {
         const Reply own = Merge(*command, one.parts, PartReplies(next, next + one.replies));
         const bool is_lost = own == kv::redis::kReplyTooLarge && command->Has(kv::redis::kWrites);
@@ -187,6 +198,7 @@ class Execution : public std::enable_shared_from_this<Execution> {
         const bool has_room = all.size() <= kv::redis::kReplyBytesMax;
         all += has_room ? one.found.on_node->answer(client_, one.words) : kv::redis::kReplyTooLarge;
       }
+      client_.service.limit_refusals.Note(std::string_view(all).substr(start), *client_.auth);
       next += one.replies;
     }
     done_(std::move(all));

@@ -14,15 +14,18 @@
 #include "absl/container/flat_hash_map.h"
 #include "base/metrics.h"
 #include "base/random.h"
+#include "kv/cluster_version.h"
 #include "server/core/access/input_budget.h"
 #include "server/core/codec/shared_limits.h"
 #include "server/core/gateway/shard_caller.h"
 #include "server/core/redis/blocked_clients.h"
 #include "server/core/redis/channel_bus.h"
 #include "server/core/redis/key_counter.h"
+#include "server/core/redis/limit_refusals.h"
 #include "server/core/redis/scan_cursors.h"
 #include "server/core/redis/topology.h"
 #include "server/core/redis/vocabulary.h"
+#include "server/core/redis/watched_keys.h"
 #include "server/core/scripts/job_runner.h"
 #include "server/core/scripts/script_cache.h"
 
@@ -65,6 +68,7 @@ struct ServiceOptions {
   InputBudget* input = nullptr;         // outlives the service; null: the service has its own
   SequenceSource* sequences = nullptr;  // as in scripts::JobRunner::Options
   lua::ScriptLimits script_limits{};
+  MetricsRegistry* metrics = nullptr;  // as `input`
 };
 
 struct Client;
@@ -84,6 +88,11 @@ struct Service {
       key_counters.emplace_back(node, gateway.executor(), gateway.clock(), database);
   }
 
+  bool TxnsMayBeLarge() const {
+    return gateway.node().cluster_version() >= kv::kVersionWithLargeTxns;
+  }
+  kv::TxnLimits txn_limits() const { return {*options.limits, TxnsMayBeLarge()}; }
+
   const ServiceOptions options;
   const CallPolicy policy{.read_kind = kKindOf<kv::redis::ReadCall>,
                           .write_kind = kKindOf<kv::redis::Call>,
@@ -92,6 +101,9 @@ struct Service {
   InputBudget own_input{256 << 20};
   InputBudget& input = options.input != nullptr ? *options.input : own_input;
   Gateway& gateway;
+  MetricsRegistry own_metrics;
+  LimitRefusals limit_refusals{gateway.clock(), gateway.logger(),
+                               options.metrics != nullptr ? *options.metrics : own_metrics};
   std::map<uint64_t, const Client*> clients;  // by id; outlives the calls of `shards`
   Subscriptions subscriptions{input};
   ChannelBus channels;
@@ -119,8 +131,8 @@ struct Service {
 // What lies between MULTI and EXEC.
 struct Transaction {
   std::vector<Words> commands;
-  size_t bytes = 0;       // of all commands, also the refused ones
-  size_t kept_bytes = 0;  // of `commands`
+  size_t bytes = 0;   // of all commands, also the refused ones
+  size_t memory = 0;  // of `commands`
   bool has_error = false;
 };
 
@@ -165,7 +177,7 @@ struct Client {
   std::optional<MonoTime> hung_up_at{};
   uint32_t database = 0;  // or kNoDatabase
   std::optional<Transaction> transaction;
-  std::vector<kv::redis::WatchedKey> watched;
+  WatchedKeys watched;
   uint32_t watched_database = 0;
   bool watch_failed = false;
   Subscriber subscriber{};

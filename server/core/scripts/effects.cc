@@ -91,6 +91,7 @@ void Effects::RecordAcrossSlots(const kv::redis::Command& command, Words words,
 
 void Effects::Record(Words words) {
   for (const std::string& word : words) bytes_ += sizeof(std::string) + word.size();
+  request_bytes_ += kv::redis::RequestBytesOf(words);
   commands_.push_back(std::move(words));
 }
 

@@ -17,8 +17,8 @@ namespace flotilla::server::scripts {
 
 class Effects {
  public:
-  Effects(kv::redis::KeyCopies& copies, const SharedLimits& limits)
-      : copies_(copies), limits_(limits) {}
+  Effects(kv::redis::KeyCopies& copies, const SharedLimits& limits, size_t max_bytes)
+      : copies_(copies), limits_(limits), max_bytes_(max_bytes) {}
 
   // Precondition: command.Takes(words.size()).
   kv::redis::Reply Run(const kv::redis::Command& command, kv::redis::Words words, bool resp3);
@@ -31,7 +31,7 @@ class Effects {
   // The memory of the recorded commands.
   size_t bytes() const { return bytes_; }
   // If so, some commands may be missing.
-  bool is_too_large() const { return bytes_ > max_bytes_; }
+  bool is_too_large() const { return request_bytes_ > max_bytes_; }
   std::vector<kv::redis::Words> TakeFirst(size_t count) && {
     commands_.resize(count);
     return std::move(commands_);
@@ -45,9 +45,10 @@ class Effects {
 
   kv::redis::KeyCopies& copies_;
   const SharedLimits& limits_;
-  const size_t max_bytes_ = limits_->max_command_bytes;
+  const size_t max_bytes_;
   std::vector<kv::redis::Words> commands_;
   size_t bytes_ = 0;
+  size_t request_bytes_ = 0;
   bool has_read_ttl_ = false;
   bool has_rewritten_ = false;
 };

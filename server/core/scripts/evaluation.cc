@@ -16,8 +16,8 @@
 #include "kv/redis/size_errors.h"
 #include "node/api/errors.h"
 #include "server/core/scripts/effects.h"
-#include "server/core/scripts/field_guesser.h"
 #include "server/core/scripts/key_guesser.h"
+#include "server/core/scripts/name_guesser.h"
 
 namespace flotilla::server::scripts {
 
@@ -32,8 +32,11 @@ namespace {
 FLOTILLA_LIMIT(uint64_t, kBatchInstructions, 5'000'000, 1);
 FLOTILLA_LIMIT(size_t, kBatchBytes, 1 << 20, 1);
 FLOTILLA_LIMIT(int, kBatchPauses, 64, 1);
-// What the commands of a batch may read, write and keep in the copies.
-constexpr uint64_t kHandledBytesLimit = 256 << 20;
+// What the commands of a batch may read and write, and what they may keep in the copies.
+constexpr uint64_t kHandledBytesLimit = 1 << 30;
+constexpr size_t kCopiesMemoryLimit = 256 << 20;
+// Keys that are read ahead may take about this much memory at a time.
+constexpr size_t kGuessedKeysMemory = 4 << 20;
 // The limits on paused and on idle workers bound this much of each Lua state.
 constexpr size_t kSmallStateBytes = 1 << 20;
 FLOTILLA_LIMIT(size_t, kIdleWorkers, 64, 1);
@@ -163,7 +166,7 @@ class Evaluation::Run final : private kv::redis::CopySource {
       return {interpreter_.Compile(*step.script).value_or(kv::redis::Bulk(step.script->sha))};
     }
     const auto arguments = std::span(step.words).subspan(step.key_count);
-    field_guesser_.OnScript(arguments);
+    name_guesser_.OnScript(arguments);
     job_->script = Job::Script::kRunning;
     lua::Outcome outcome = interpreter_.Run({.script = *step.script,
                                              .keys = step.keys(),
@@ -175,7 +178,7 @@ class Evaluation::Run final : private kv::redis::CopySource {
                                               Reply reply =
                                                   RunForScript(step, std::move(words), resp3);
                                               if (Failure().has_value()) reply.clear();
-                                              field_guesser_.OnReply(reply);
+                                              name_guesser_.OnReply(reply);
                                               return reply;
                                             });
     job_->script = Job::Script::kNone;
@@ -198,6 +201,7 @@ class Evaluation::Run final : private kv::redis::CopySource {
     if (!check.ok())
       return length_error_.emplace(Error(absl::StrCat("ERR ", check.Finish().message())));
     if (!keys.is_malformed && !LoadUndeclaredKeys(*command, words)) return {};
+    name_guesser_.OnScriptCommand(words);
     Reply reply = RunCommand(*command, std::move(words), resp3);
     if (reply == kv::redis::kTooLong || reply == kv::redis::kEntryTooLong) length_error_ = reply;
     return reply;
@@ -210,7 +214,7 @@ class Evaluation::Run final : private kv::redis::CopySource {
   }
 
   Reply RunCommand(const kv::redis::Command& command, Words words, bool resp3) {
-    field_guesser_.OnCommand(words);
+    name_guesser_.OnCommand(words);
     Reply reply = effects_.Run(command, std::move(words), resp3);
     if (kv::redis::IsError(reply)) {
       had_size_error_ |= kv::redis::IsSizeError(reply);
@@ -222,16 +226,44 @@ class Evaluation::Run final : private kv::redis::CopySource {
 
   // The gateway checks the user's right to read them, and at the commit the right to write.
   bool LoadUndeclaredKeys(const kv::redis::Command& command, const Words& words) {
+    const bool only_deletes = command.name == "del" || command.name == "unlink";
+    const uint64_t walk_from = only_deletes ? KeyToCopy::kNoFields : 0;
     std::vector<KeyToCopy> missing;
     command.ListKeys(words, [&](const kv::KeyUse& use) {
       if (std::ranges::binary_search(job_->keys, use.key) || HasTooManyKeys()) return;
-      if (undeclared_.insert(use.key).second && field_guesser_.IsFromReply(use.key))
-        result_.used.derived.insert(use.key);
-      if (!copies_.entries().contains(use.key)) missing.push_back({use.key});
+      if (undeclared_.insert(use.key).second) {
+        const bool was_read_ahead = further_keys_.contains(use.key);
+        if (was_read_ahead) name_guesser_.OnKeyHit();
+        if (was_read_ahead || name_guesser_.IsFromReply(use.key))
+          result_.used.derived.insert(use.key);
+      }
+      if (!copies_.entries().contains(use.key)) missing.push_back({use.key, {}, walk_from});
     });
     if (HasTooManyKeys()) return false;
-    copies_.Load(std::move(missing));
+    if (missing.empty()) return copies_.status().ok();
+    copies_.Load(missing);
+    if (copies_.status().ok()) ReadKeysAhead(missing);
     return copies_.status().ok();
+  }
+
+  // Fetches what the next rounds of a loop will probably use in place of these keys.
+  void ReadKeysAhead(const std::vector<KeyToCopy>& missed) {
+    const auto read = [this](const Words& words) {
+      return kv::redis::FindCommand(words[0])->run({words, copies_, /*resp3=*/false});
+    };
+    const size_t most = 1 + kGuessedKeysMemory * copies_.entries().size() / copies_.memory();
+    std::vector<KeyToCopy> guesses;
+    for (std::string& key : name_guesser_.GuessKeys(missed, most, read)) {
+      if (!copies_.entries().contains(key))
+        guesses.push_back({std::move(key), {}, missed[0].walk_from});
+    }
+    if (!copies_.status().ok()) return;
+    is_reading_ahead_ = true;
+    if (!copies_.TryLoad(std::move(guesses))) {
+      name_guesser_.StopGuessingKeys();
+      error_ = {};
+    }
+    is_reading_ahead_ = false;
   }
 
   Reply RunWithoutKeys(const Step& step, Words words) {
@@ -272,13 +304,13 @@ class Evaluation::Run final : private kv::redis::CopySource {
       if (!copies_.entries().contains(one.key)) further_keys_.insert(one.key);
     }
     result_.has_further_keys = !further_keys_.empty();
-    Question question{.job = *job_, .keys = keys};
+    Question question{.job = *job_, .keys = keys, .is_optional = is_reading_ahead_};
     if (MayRead() && Ask(question)) return std::move(question.answer);
     return absl::Status(error_.code, error_.message);
   }
 
   std::vector<std::string> GuessFields(std::string_view name, size_t count) override {
-    return field_guesser_.Guess(name, count);
+    return name_guesser_.Guess(name, count);
   }
 
   // A wrong guess could lead to keys that the script would never use.
@@ -300,8 +332,9 @@ class Evaluation::Run final : private kv::redis::CopySource {
       return false;
     }
     ++pauses_;
-    question.memory = copies_.memory() + effects_.bytes() + reply_bytes_ + message_bytes_ +
-                      std::max(interpreter_.memory(), kSmallStateBytes) - kSmallStateBytes;
+    question.memory = copies_.memory() + effects_.bytes() + name_guesser_.memory() + reply_bytes_ +
+                      message_bytes_ + std::max(interpreter_.memory(), kSmallStateBytes) -
+                      kSmallStateBytes;
     const Job::Script before = job_->script;
     if (before == Job::Script::kRunning) job_->script = Job::Script::kPaused;
     evaluation_.question_ = &question;
@@ -314,7 +347,7 @@ class Evaluation::Run final : private kv::redis::CopySource {
 
   // Each key becomes a condition of the commit.
   bool HasTooManyKeys() const {
-    return std::max(copies_.used_keys(), undeclared_.size()) > kv::MaxTxnOperations(*limits_);
+    return std::max(copies_.used_keys(), undeclared_.size()) > most_.keys;
   }
 
   // Returns why the running job must be discarded, unless the reason lies in its Lua code.
@@ -323,15 +356,17 @@ class Evaluation::Run final : private kv::redis::CopySource {
     if (!copies_.status().ok()) return node::ReplicaFailed(copies_.status());
     std::string what;
     if (effects_.is_too_large()) {
-      what = "the writes exceed max-command-size";
-    } else if (effects_.size() > kv::MaxTxnCommands(*limits_)) {
-      what = absl::StrCat("there are more than ", kv::MaxTxnCommands(*limits_), " writes");
+      what = absl::StrCat("the writes exceed ", most_.bytes, " bytes");
+    } else if (effects_.size() > most_.commands) {
+      what = absl::StrCat("there are more than ", most_.commands, " writes");
     } else if (message_bytes_ > limits_->max_command_bytes) {
       what = "the messages exceed max-command-size";
     } else if (HasTooManyKeys()) {
-      what = absl::StrCat("there are more than ", kv::MaxTxnOperations(*limits_), " keys");
-    } else if (copies_.bytes_handled() + copies_.memory() > kHandledBytesLimit) {
-      what = "the commands handle more than 256 MiB";
+      what = absl::StrCat("there are more than ", most_.keys, " keys");
+    } else if (copies_.bytes_handled() > kHandledBytesLimit) {
+      what = "the commands handle more than 1 GiB";
+    } else if (copies_.memory() > kCopiesMemoryLimit) {
+      what = "the keys take more than 256 MiB";
     } else if (reply_bytes_ > kv::redis::kReplyBytesMax) {
       what = kRepliesTooLarge;
     } else {
@@ -355,15 +390,17 @@ class Evaluation::Run final : private kv::redis::CopySource {
   Job* job_ = evaluation_.jobs_.front().get();
   kv::redis::KeyCopies copies_{*this, limits_->max_value_bytes,
                                static_cast<int64_t>(kv::UnixMillis(time_)), job_->seed};
-  Effects effects_{copies_, limits_};
-  FieldGuesser field_guesser_;
+  const kv::TxnLimits most_{*limits_, job_->may_be_large};
+  Effects effects_{copies_, limits_, most_.bytes};
+  NameGuesser name_guesser_;
   std::set<std::string> undeclared_;    // by a script that has named them
   std::set<std::string> further_keys_;  // than those of the input
   std::vector<Words> messages_;         // of the running script
   node::Error error_;                   // of the last question
-  bool has_written_ = false;            // the running job
-  bool had_size_error_ = false;         // the running step
-  std::optional<Reply> length_error_;   // the last one in the current step
+  bool is_reading_ahead_ = false;
+  bool has_written_ = false;           // the running job
+  bool had_size_error_ = false;        // the running step
+  std::optional<Reply> length_error_;  // the last one in the current step
   uint64_t instructions_ = 0;
   size_t reply_bytes_ = 0;
   size_t message_bytes_ = 0;

@@ -62,6 +62,7 @@ struct Question {
   Job& job;
   std::vector<kv::redis::KeyToCopy> keys{};  // to copy, ascending by slot
   kv::redis::Words command{};                // or else KEYS or PUBLISH
+  bool is_optional = false;                  // the keys are a guess
   size_t memory = 0;                         // that the evaluation holds meanwhile
 
   node::Error error{};

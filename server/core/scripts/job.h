@@ -59,6 +59,7 @@ struct Job {
   // The runner sets the rest.
   std::vector<std::string> keys;       // the declared ones, ascending
   const kv::Limits* limits = nullptr;  // at its arrival
+  bool may_be_large = false;           // as in kv::TxnBody
   MonoTime deadline;
   uint64_t seed = 0;
   bool runs_alone = false;  // it may be the one for which its batch was refused

@@ -57,7 +57,7 @@ JobBatch::JobBatch(const BatchContext& context, const Jobs& jobs, ExpectedReads&
       reserves_(reserves),
       done_(std::move(done)) {
   std::vector<kv::redis::KeyToCopy>& keys = input_.keys = expected.List();
-  size_t room = kv::MaxTxnOperations(*oldest_.limits);
+  size_t room = most_keys_;
   for (const auto& job : jobs) room -= std::min(room, job->keys.size());
   keys.resize(std::min(keys.size(), room));
   has_expected_reads_ = !keys.empty();
@@ -92,8 +92,8 @@ void JobBatch::Start() {
   input_.is_guess = !reserves_ && GuessKeys();
   if (input_.keys.empty() || input_.is_guess) return Evaluate();
   if (!reserves_) return ReadInput();
-  std::vector<std::string> keys;
-  for (const kv::redis::KeyToCopy& one : input_.keys) keys.push_back(one.key);
+  kv::TxnBody keys{.may_be_large = oldest_.may_be_large};
+  for (const kv::redis::KeyToCopy& one : input_.keys) keys.reserved_keys.push_back(one.key);
   reservation_.emplace(gateway_.node(), gateway_.clock(), context_.random, oldest_.database,
                        std::move(keys));
   reservation_->Acquire([this] { ReadInput(); });
@@ -137,7 +137,7 @@ Caller JobBatch::NextReader() {
 
 void JobBatch::ReadInput() {
   copied_bytes_ = 0;
-  Read(input_.keys,
+  Read(NextReader(), input_.keys,
        [this, start = gateway_.clock().Now()](node::Error error, std::vector<std::string> copies) {
          if (!error.ok()) return OnInputError(std::move(error));
          read_time_ = gateway_.clock().Now() - start;
@@ -153,26 +153,33 @@ void JobBatch::OnInputError(node::Error error) {
   Finish({});
 }
 
-void JobBatch::Read(const std::vector<kv::redis::KeyToCopy>& keys, OnCopies done) {
-  reading_ = std::make_unique<Reading>();
+void JobBatch::Read(Caller reader, const std::vector<kv::redis::KeyToCopy>& keys, OnCopies done) {
+  reading_ = std::make_shared<Reading>();
   reading_->done = std::move(done);
   reading_->copies.resize(keys.size());
-  const Caller reader = NextReader();
   const uint64_t unix_ms = kv::UnixMillis(gateway_.clock().WallNow());
-  for (size_t next = 0; next < keys.size(); ++reading_->slots_left) {
-    const size_t first = next;
-    const sharding::Slot slot = sharding::SlotOf(keys[first].key);
+  std::vector<kv::ReadOperation> reads;
+  std::vector<size_t> firsts;  // of each read, the position of its first key
+  for (size_t next = 0; next < keys.size();) {
+    firsts.push_back(next);
+    const sharding::Slot slot = sharding::SlotOf(keys[next].key);
     kv::redis::CopyKeys copy{.keys = {keys[next++]}, .unix_ms = unix_ms};
     while (next < keys.size() && sharding::SlotOf(keys[next].key) == slot)
       copy.keys.push_back(keys[next++]);
-    context_.shards.Read(reader, {.operation = std::move(copy)}, node::ReadLevel::kLinearizable,
-                         reading_->lifetime.Guard([this, first](node::ReadReply reply) {
-                           OnSlotRead(first, std::move(reply));
-                         }));
+    reads.emplace_back(std::move(copy));
   }
+  const std::weak_ptr<Reading> reading = reading_;
+  context_.shards.ReadAll(
+      std::move(reader), std::move(reads),
+      [this, reading, firsts = std::move(firsts)](size_t position, node::ReadReply reply) {
+        return !reading.expired() && OnSlotRead(firsts[position], std::move(reply));
+      },
+      [this, reading] {
+        if (!reading.expired()) OnRead();
+      });
 }
 
-void JobBatch::OnSlotRead(size_t first, node::ReadReply reply) {
+bool JobBatch::OnSlotRead(size_t first, node::ReadReply reply) {
   node::Error& error = reading_->error;
   if (error.ok()) error = std::move(reply.error);
   for (std::optional<kv::Row>& row : reply.result.rows) {
@@ -181,10 +188,13 @@ void JobBatch::OnSlotRead(size_t first, node::ReadReply reply) {
     if (error.ok()) error = TakeMemory(row->value.size());
     if (error.ok()) reading_->copies.at(first++) = std::move(row->value);
   }
-  if (--reading_->slots_left > 0) return;
-  const std::unique_ptr<Reading> reading = std::move(reading_);
-  if (error.ok()) copied_bytes_ += reading->bytes;
-  reading->done(std::move(error), std::move(reading->copies));
+  return error.ok();
+}
+
+void JobBatch::OnRead() {
+  const std::shared_ptr<Reading> reading = std::move(reading_);
+  if (reading->error.ok()) copied_bytes_ += reading->bytes;
+  reading->done(std::move(reading->error), std::move(reading->copies));
 }
 
 // Scripts that may not write need only copies of one moment. Their reservation ends before they
@@ -255,8 +265,12 @@ void JobBatch::OnQuestion(Question& question) {
   auto done = [this](node::Error error, std::vector<std::string> answer) {
     Answer(std::move(error), std::move(answer));
   };
-  if (!searches) return Read(question.keys, done);
-  search_ = std::make_unique<KeySearch>(context_.shards, NextReader(), question.command[1], done);
+  Caller reader = NextReader();
+  // A key that the script may never use must not keep it waiting for a lock or a failed shard.
+  if (question.is_optional) reader.deadline = gateway_.clock().Now() + std::chrono::seconds(1);
+  if (!searches) return Read(std::move(reader), question.keys, done);
+  search_ =
+      std::make_unique<KeySearch>(context_.shards, std::move(reader), question.command[1], done);
   search_->Start(oldest_.limits->max_key_bytes);
 }
 
@@ -317,13 +331,12 @@ void JobBatch::CommitEffects() {
   if (result.commit.shares.has_value() && version < kv::kVersionWithSharedCommits)
     return Fail(node::NeedsUpgrade(kv::kVersionWithSharedCommits, version));
   std::vector<kv::Condition>& conditions = result.commit.conditions;
-  const size_t most = kv::MaxTxnOperations(*context_.evaluations.limits);
   // No commit can check the keys of a job that has failed for their number.
-  if (conditions.size() > most && !result.jobs[0].error.ok()) return Succeed();
+  if (conditions.size() > most_keys_ && !result.jobs[0].error.ok()) return Succeed();
   // The commit would probably fail, and meanwhile its locks would make the next batch give way too.
   if (has_given_way_ && result.has_further_keys && oldest_.conflicts <= kDoublings)
     return OnConflict();
-  if (conditions.size() + result.unread.size() > most) Release();
+  if (conditions.size() + result.unread.size() > most_keys_) Release();
   // The commit ends the reservation in the shards of its keys.
   if (reservation_.has_value())
     conditions.insert(conditions.end(), result.unread.begin(), result.unread.end());
@@ -333,6 +346,7 @@ void JobBatch::CommitEffects() {
 
 void JobBatch::Commit(kv::TxnBody commit, node::WriteDone done) {
   if (reservation_.has_value()) commit.reservation = reservation_->id();
+  commit.may_be_large = oldest_.may_be_large;
   const sharding::Slot home = commit.Home();
   auto on_reply = [writes = !commit.call.commands.empty(),
                    done = std::move(done)](node::WriteReply reply) mutable {

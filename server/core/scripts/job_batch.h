@@ -71,10 +71,8 @@ class JobBatch {
   struct Reading {
     OnCopies done;
     std::vector<std::string> copies;
-    size_t slots_left = 0;
     size_t bytes = 0;
     node::Error error;
-    Lifetime lifetime;
   };
 
   // Returns the refusal if the user is over a rate limit.
@@ -84,8 +82,10 @@ class JobBatch {
   void AbandonGuess();
   void ReadInput();
   void OnInputError(node::Error error);
-  void Read(const std::vector<kv::redis::KeyToCopy>& keys, OnCopies done);
-  void OnSlotRead(size_t first, node::ReadReply reply);
+  void Read(Caller reader, const std::vector<kv::redis::KeyToCopy>& keys, OnCopies done);
+  // Returns false after an error.
+  bool OnSlotRead(size_t first, node::ReadReply reply);
+  void OnRead();
   void CheckCopies();
   void Evaluate();
   void Continue();
@@ -115,6 +115,7 @@ class JobBatch {
   Gateway& gateway_ = context_.shards.gateway();
   const Jobs& jobs_;
   const Job& oldest_ = *jobs_.front();
+  const size_t most_keys_ = kv::TxnLimits(*oldest_.limits, oldest_.may_be_large).keys;
   KeyGuesser& guesser_ = context_.guessers[oldest_.database];
   ExpectedReads& expected_;
   const bool reserves_;
@@ -134,7 +135,7 @@ class JobBatch {
   bool is_answering_ = false;
   bool has_given_way_ = false;  // a timer has ended the reservation
   size_t copied_bytes_ = 0;
-  std::unique_ptr<Reading> reading_;
+  std::shared_ptr<Reading> reading_;  // the only owner
   std::unique_ptr<KeySearch> search_;
   // The script thread uses these two while the evaluation runs.
   BatchInput input_{oldest_.auth->user()};

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/limit.h"
+#include "kv/cluster_version.h"
 #include "kv/commands/validator.h"
 #include "kv/redis/commands.h"
 #include "node/api/errors.h"
@@ -60,7 +61,8 @@ std::vector<sharding::Slot> SlotsOfQueue(const Job& job) {
 // A job may have waited for long, and its batch travels with the login of another connection.
 node::Error RefuseToStart(const Job& job, MonoTime now, const kv::Limits& limits) {
   kv::Validator check(limits);
-  check.Limit("an atomic command, in keys,", job.keys.size(), kv::MaxTxnOperations(limits));
+  check.Limit("an atomic command, in keys,", job.keys.size(),
+              kv::TxnLimits(limits, job.may_be_large).keys);
   if (!check.ok()) return node::InvalidRequest(check.Finish());
   if (now >= job.deadline)
     return node::Overloaded(
@@ -79,6 +81,8 @@ JobRunner::JobRunner(ShardCaller& shards, const CallPolicy& policy, const Option
 
 void JobRunner::Run(std::unique_ptr<Job> job) {
   job->limits = &*limits_;
+  job->may_be_large =
+      context_.shards.gateway().node().cluster_version() >= kv::kVersionWithLargeTxns;
   job->keys = KeysOfJob(*job, *job->limits);
   std::vector<sharding::Slot> slots = SlotsOfQueue(*job);
   const MonoTime now = context_.shards.gateway().clock().Now();

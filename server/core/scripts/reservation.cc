@@ -19,11 +19,11 @@ FLOTILLA_LIMIT(Duration, kReservationStepLimit, 2s, 1600ms);
 }  // namespace
 
 Reservation::Reservation(node::Node& node, const Clock& clock, Random& random, uint32_t database,
-                         std::vector<std::string> keys)
+                         kv::TxnBody keys)
     : node_(node),
       clock_(clock),
       database_(database),
-      remaining_{.reserved_keys = std::move(keys)},
+      remaining_(std::move(keys)),
       id_{remaining_.Home(), random.Next() | kv::TxnId::kFirstReservation} {}
 
 void Reservation::Acquire(Task done) {

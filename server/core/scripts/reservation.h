@@ -4,7 +4,6 @@
 #ifndef FLOTILLA_SERVER_CORE_SCRIPTS_RESERVATION_H_
 #define FLOTILLA_SERVER_CORE_SCRIPTS_RESERVATION_H_
 
-#include <string>
 #include <vector>
 
 #include "base/clock.h"
@@ -20,9 +19,9 @@ namespace flotilla::server::scripts {
 // reservation after two seconds (node/txn/lock_ages.h).
 class Reservation {
  public:
-  // `keys` is not empty.
+  // `keys` has reserved keys, and nothing else.
   Reservation(node::Node& node, const Clock& clock, Random& random, uint32_t database,
-              std::vector<std::string> keys);
+              kv::TxnBody keys);
 
   // Asks the shards in the order of their slots, which cannot deadlock. Runs `done` once all have
   // agreed, or one has not.

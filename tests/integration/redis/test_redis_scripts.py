@@ -107,9 +107,9 @@ def test_a_limit_discards_the_writes_of_that_script_alone(wires: list[Wire], res
 
 
 def test_a_script_with_too_many_keys_is_told_what_to_do(wires: list[Wire]) -> None:
-    script = "local keys = {} for i = 1, 4097 do keys[i] = i end redis.call('del', unpack(keys))"
+    script = "for i = 1, 131073 do redis.call('del', '{a}' .. i) end"
     assert wires[0]("eval", script, 0).endswith(
-        b"more than 4096 keys; nothing was written; divide the work among several calls\r\n")
+        b"more than 131072 keys; nothing was written; divide the work among several calls\r\n")
 
 
 @pytest.mark.parametrize("command", ["scan 0", "select 1", "flushall", "multi", "eval return 0"])

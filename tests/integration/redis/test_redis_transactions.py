@@ -80,7 +80,7 @@ def test_one_of_several_competing_commands_wins(wires: list[Wire]) -> None:
 
 
 def test_too_much_data_across_slots_gets_advice_after_the_released_text(wires: list[Wire]) -> None:
-    reply = wires[0].transaction(*(["setrange", key, 900_000, "v"] for key in "abcdef"))
+    reply = wires[0].transaction(*(["setrange", key, 900_000, "v"] for key in range(20)))
     assert reply.startswith(b"-EXECABORT Transaction discarded because it handles too much data. ")
     assert b"hash tag" in reply
 

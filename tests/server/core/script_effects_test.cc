@@ -39,7 +39,7 @@ TEST(ScriptEffects, ACommandAcrossSlotsBecomesSmallOnesWithinSlots) {
     const SharedLimits limits;
     AbsentKeys source;
     kv::redis::KeyCopies copies(source, limits->max_value_bytes);
-    Effects effects(copies, limits);
+    Effects effects(copies, limits, limits->max_command_bytes);
     for (const char* line : {"rpush l 1 2", "sadd s 1 2", "zadd z 1 a 2 b", command}) {
       const Words words = absl::StrSplit(line, ' ');
       effects.Run(*kv::redis::FindCommand(words[0]), words, /*resp3=*/false);
@@ -58,7 +58,7 @@ TEST(ScriptEffects, AValueThatOutgrowsAnEarlierLimitIsSentWholeSoThatItsShardChe
   limits.Set({.max_value_bytes = 8});
   AbsentKeys source;
   kv::redis::KeyCopies copies(source, limits->max_value_bytes);
-  Effects effects(copies, limits);
+  Effects effects(copies, limits, limits->max_command_bytes);
   for (const Words& words : {Words{"append", "k", "ab"}, Words{"append", "k", "c"},
                              Words{"append", "k", "d"}, Words{"setrange", "k", "4", "e"}}) {
     effects.Run(*kv::redis::FindCommand(words[0]), words, /*resp3=*/false);

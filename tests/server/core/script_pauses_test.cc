@@ -7,6 +7,7 @@
 
 #include "gmock/gmock.h"
 #include "kv/redis/key_copies.h"
+#include "node/api/errors.h"
 #include "server/core/scripts/evaluation.h"
 
 namespace flotilla::server::scripts {
@@ -86,6 +87,62 @@ TEST_F(ScriptPauses, OneUserCannotUseUpThePermitsOfAnother) {
   EXPECT_FALSE(is_granted);
   context_.permits.Return("ada");
   EXPECT_TRUE(is_granted);
+}
+
+// Every key is absent.
+class KeysAhead : public ScriptPauses {
+ protected:
+  static constexpr size_t kKeys = 3000;
+
+  void RunToEnd(const std::string& source, bool refuses_guesses = false) {
+    PausingScript script(context_, source);
+    for (Question* asked; (asked = script.evaluation.question()) != nullptr; ++pauses_) {
+      fetched_ += asked->keys.size();
+      if (refuses_guesses && asked->is_optional) asked->error = node::Overloaded("no");
+      asked->answer.assign(asked->keys.size(), kv::redis::EncodeCopy({}));
+      script.evaluation.Continue({});
+    }
+    EXPECT_EQ(script.reply(), "$-1\r\n");
+    conditions_ = script.evaluation.result().commit.conditions.size();
+  }
+  static std::string WithList(const std::string& loop) {
+    return "for i = 1, 3000 do redis.call('rpush', 'ids', redis.sha1hex(i)) end " + loop;
+  }
+
+  size_t pauses_ = 0;
+  size_t fetched_ = 0;
+  size_t conditions_ = 0;
+};
+
+class KeyLoops : public KeysAhead, public testing::WithParamInterface<const char*> {};
+
+TEST_P(KeyLoops, FetchManyKeysAtATime) {
+  RunToEnd(WithList(GetParam()));
+  EXPECT_EQ(conditions_, 1 + 2 * kKeys);
+  EXPECT_LT(pauses_, 100U);
+  EXPECT_LT(fetched_, 3 * conditions_);
+}
+
+INSTANTIATE_TEST_SUITE_P(
+    , KeyLoops,
+    testing::Values("for _, id in ipairs(redis.call('lrange', 'ids', 0, -1)) do"
+                    "  redis.call('get', 'job:' .. id) redis.call('get', id .. ':log') end",
+                    "for i = 1, 3000 do local id = redis.call('lpop', 'ids')"
+                    "  redis.call('del', 'job:' .. id) redis.call('del', id .. ':log') end",
+                    "for i = 1, 3000 do local id = redis.call('rpop', 'ids')"
+                    "  redis.call('del', 'job:' .. id, id .. ':log') end",
+                    "for i = 1, 3000 do redis.call('mget', 'a7:' .. i, 'b:' .. i .. ':x') end"));
+
+TEST_F(KeysAhead, WrongGuessesAreFewAndNoConditions) {
+  RunToEnd("for i = 1, 3000 do redis.call('get', redis.sha1hex(i) .. 1) end");
+  EXPECT_EQ(conditions_, kKeys);
+  EXPECT_LT(fetched_, kKeys + kKeys / 10);
+}
+
+TEST_F(KeysAhead, AFailedGuessDoesNotFailTheScript) {
+  RunToEnd("for i = 1, 3000 do redis.call('get', i) end", /*refuses_guesses=*/true);
+  EXPECT_EQ(conditions_, kKeys);
+  EXPECT_EQ(pauses_, kKeys + 1);
 }
 
 TEST(ScriptText, OnlyLiteralCallsOnKeysCountAsDeclared) {
