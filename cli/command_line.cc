@@ -138,6 +138,12 @@ void AddSettings(CLI::App& command, ClusterSettings& changed) {
     const auto set = [&value](const std::string& given) { value = given; };
     group.add_option_function<std::string>(name, set, text)->type_name("ZONE");
   };
+  const auto flag = [&group](const char* name, std::optional<bool>& value, const char* text) {
+    const auto set = [&value](const std::string& given) { value = given == "true"; };
+    group.add_option_function<std::string>(name, set, text)
+        ->check(CLI::IsMember({"true", "false"}).description(""))
+        ->type_name("BOOL");
+  };
 #define FLOTILLA_SETTING(field, kind, option, help) kind("--" option, changed.field, help);
   FLOTILLA_CLUSTER_SETTINGS(FLOTILLA_SETTING)
 #undef FLOTILLA_SETTING

@@ -52,6 +52,7 @@ inline constexpr uint32_t kVersionWithRememberedPeers = 5;
 inline constexpr uint32_t kVersionWithKeptReplicas = 5;
 inline constexpr uint32_t kVersionWithRepairInPlace = 5;
 inline constexpr uint32_t kVersionWithLargeTxns = 5;
+inline constexpr uint32_t kVersionWithKeptSubscribers = 5;
 
 // Return the lowest version, not below `at_least`, that supports the command or the read. A kind
 // that no release has had needs the newest version. A command is decoded beyond its head only if

@@ -56,6 +56,7 @@ sharding::ClusterSettings ClusterMetadata::Settings() const {
 // A cluster that begins at an older version stays without settings, like one of an older release.
 std::optional<sharding::ClusterSettings> ClusterMetadata::InitialSettings() const {
   sharding::ClusterSettings initial = context_.options.initial_settings;
+  initial.keep_subscribers &= context_.node.cluster_version >= kv::kVersionWithKeptSubscribers;
   if (context_.node.cluster_version < kv::kVersionWithGrowingShards) initial.max_split_bytes = 0;
   if (context_.node.cluster_version < kv::kVersionWithClusterSettings) return std::nullopt;
   if (initial == sharding::ClusterSettings()) return std::nullopt;
@@ -65,8 +66,9 @@ std::optional<sharding::ClusterSettings> ClusterMetadata::InitialSettings() cons
 absl::Status ClusterMetadata::CheckChange(const sharding::SettingsChange& change,
                                           const kv::Metadata& metadata) const {
   FLOTILLA_RETURN_IF_ERROR(change.Check(Settings()));
-  const uint32_t needed = change.max_split_bytes.value_or(0) > 0 ? kv::kVersionWithGrowingShards
-                                                                 : kv::kVersionWithClusterSettings;
+  uint32_t needed = kv::kVersionWithClusterSettings;
+  if (change.max_split_bytes.value_or(0) > 0) needed = kv::kVersionWithGrowingShards;
+  if (change.keep_subscribers.value_or(false)) needed = kv::kVersionWithKeptSubscribers;
   if (const uint32_t version = context_.node.cluster_version; version < needed) {
     return absl::UnimplementedError(NeedsUpgrade(needed, version).message);
   }

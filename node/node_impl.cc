@@ -294,6 +294,7 @@ void NodeImpl::AdoptSettings() {
   if (!join_->joined()) return;
   const kv::Limits before = LimitsIn(state_.settings);
   state_.settings = metadata_->Settings();
+  broadcaster_.ReportOnlyKnownLosses(state_.settings.keep_subscribers);
   const kv::Limits limits = LimitsIn(state_.settings);
   if (limits == before) return;
   kv::RaiseLimits raised = RaisedAbove(dir_->identity().plan.limits, limits);

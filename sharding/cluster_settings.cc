@@ -9,7 +9,7 @@ namespace flotilla::sharding {
 
 namespace {
 
-constexpr RecordFormat kSettingsFormat{'Z', 2, "cluster settings"};
+constexpr RecordFormat kSettingsFormat{'Z', 3, "cluster settings"};
 
 // Shards never merge, so a slip such as 256 for 256MiB would split the cluster to its limit for
 // good.
@@ -38,7 +38,8 @@ ClusterSettings SettingsOfNewCluster(uint64_t shards, uint64_t nodes) {
           .split_load = 20'000,
           .min_shards_per_node = std::min<uint64_t>(at_bootstrap, 2),
           .max_shards_per_node = 16,
-          .max_split_bytes = uint64_t{8} << 30};
+          .max_split_bytes = uint64_t{8} << 30,
+          .keep_subscribers = true};
 }
 
 absl::Status SettingsChange::Check(const ClusterSettings& in_effect) const {
@@ -67,7 +68,8 @@ ClusterSettings SettingsChange::AppliedTo(ClusterSettings settings) const {
 }
 
 std::string EncodeClusterSettings(const ClusterSettings& settings) {
-  return kSettingsFormat.Write(settings.max_split_bytes == 0 ? 1 : 2,
+  const uint8_t for_splits = settings.max_split_bytes == 0 ? 1 : 2;
+  return kSettingsFormat.Write(settings.keep_subscribers ? 3 : for_splits,
                                [&](FieldWriter& codec) { codec(settings); });
 }
 

@@ -31,7 +31,9 @@
   X(max_shards_per_node, number, "max-shards-per-node",                                       \
     "Stop splitting by load at this many shards for each node; 0 means no limit")             \
   X(max_split_bytes, size, "max-split-size",                                                  \
-    "Let the split size grow up to this as nodes get more replicas; 0 keeps it fixed")
+    "Let the split size grow up to this as nodes get more replicas; 0 keeps it fixed")        \
+  X(keep_subscribers, flag, "keep-subscribers",                                               \
+    "When a node fails, disconnect the subscribers of others only if they have missed a message")
 
 namespace flotilla::sharding {
 
@@ -61,11 +63,15 @@ struct ClusterSettings {
   uint64_t max_shards_per_node = 0;
   uint64_t max_split_bytes = 0;
 
+  // Subscribers stay connected when it is unknown whether a failed node had a message for them.
+  bool keep_subscribers = false;
+
   static void Fields(auto& self, auto& codec) {
     codec(self.replicas, self.max_key_bytes, self.max_value_bytes, self.max_command_bytes,
           self.leader_zone, self.split_bytes, self.split_load, self.min_shards_per_node,
           self.max_shards_per_node);
     if (codec.Since(2)) codec(self.max_split_bytes);
+    if (codec.Since(3)) codec(self.keep_subscribers);
     codec.Require(self.replicas <= kMaxReplicas);
   }
   friend bool operator==(const ClusterSettings&, const ClusterSettings&) = default;

@@ -23,6 +23,7 @@ void PrintSettings(const Context& context, const ClusterSettings& settings) {
   };
   const auto number = [&](const char* name, auto value) { add(name, value.value_or(0)); };
   const auto zone = [&](const char* name, const auto& value) { add(name, value.value_or("")); };
+  const auto flag = [&](const char* name, auto value) { add(name, value.value_or(false)); };
   const auto size = [&](const std::string& name, std::optional<uint64_t> bytes) {
     if (as_json) return add(name + "_bytes", bytes.value_or(0));
     constexpr Unit kUnits[] = {{"GiB", 1 << 30}, {"MiB", 1 << 20}, {"KiB", 1 << 10}, {"", 1}};

@@ -8,8 +8,9 @@
 namespace flotilla::node {
 
 struct Broadcast {
-  // kGoodbye is the last heartbeat of a node that stops in order.
-  enum class Kind : uint8_t { kMessage = 1, kHeartbeat = 2, kGoodbye = 3 };
+  // kGoodbye is the last heartbeat of a node that stops in order. kLastHeard is about a third
+  // node, whose id is the payload: its `process` has ended or is silent, and had reached `number`.
+  enum class Kind : uint8_t { kMessage = 1, kHeartbeat = 2, kGoodbye = 3, kLastHeard = 4 };
   Kind kind = Kind::kMessage;
   uint64_t process = 0;  // of the sender, whose numbers begin at 1 after each start
   uint64_t number = 0;   // a heartbeat has that of the last message sent
@@ -19,7 +20,7 @@ struct Broadcast {
   static constexpr uint8_t kTags[] = {42};
   static void Fields(auto& self, auto& codec) {
     codec(self.kind, self.process, self.number, self.settled, self.payload);
-    codec.Require(self.kind >= Kind::kMessage && self.kind <= Kind::kGoodbye);
+    codec.Require(self.kind >= Kind::kMessage && self.kind <= Kind::kLastHeard);
   }
 };
 

@@ -63,6 +63,9 @@ void Broadcaster::OnReachable(NodeId node) {
   Receiver& receiver = receivers_.try_emplace(node, Receiver{last_, last_}).first->second;
   receiver.unreachable_since.reset();
   SendHeartbeat(node, receiver);
+  for (const auto& [about, processes] : senders_) {
+    for (const Sender& sender : processes) SendLastHeard(node, about, sender);
+  }
 }
 
 void Broadcaster::OnUnreachable(NodeId node) {
@@ -91,17 +94,15 @@ void Broadcaster::OnAnswer(NodeId from, BroadcastAnswer answer) {
 }
 
 void Broadcaster::OnBroadcast(NodeId from, const Broadcast& broadcast) {
-  Sender& sender = senders_[from];
-  if (sender.process != broadcast.process) {
-    if (sender.heard_at.has_value()) ReportMissed(from);
-    sender = {.process = broadcast.process};
-  }
+  if (broadcast.kind == Broadcast::Kind::kLastHeard) return OnLastHeard(broadcast);
+  Sender& sender = SenderOf(from, broadcast.process);
+  sender.announced = std::max(sender.announced, broadcast.number);
   if (broadcast.settled > sender.received) {
     sender.received = broadcast.settled;
     ReportMissed(from);
   }
   sender.answers.erase(sender.answers.begin(), sender.answers.upper_bound(broadcast.settled));
-  if (broadcast.kind == Broadcast::Kind::kGoodbye) return sender.heard_at.reset();
+  if (broadcast.kind == Broadcast::Kind::kGoodbye) return EndSender(from, sender);
   sender.heard_at = now_;
   BroadcastAnswer answer{broadcast.kind == Broadcast::Kind::kHeartbeat, broadcast.process,
                          broadcast.number};
@@ -118,17 +119,60 @@ void Broadcaster::OnBroadcast(NodeId from, const Broadcast& broadcast) {
   transmit_(from, std::move(answer));
 }
 
+Broadcaster::Sender& Broadcaster::SenderOf(NodeId node, uint64_t process) {
+  auto& [newest, earlier] = senders_[node];
+  if (newest.process == process) return newest;
+  if (earlier.process == process) return earlier;
+  if (newest.heard_at.has_value()) OnSenderLost(node, newest);
+  earlier = std::exchange(newest, {.process = process});
+  return newest;
+}
+
+void Broadcaster::OnSenderLost(NodeId node, Sender& sender) {
+  EndSender(node, sender);
+  if (!reports_only_known_losses_ || sender.announced > sender.received) ReportMissed(node);
+}
+
+void Broadcaster::EndSender(NodeId node, Sender& sender) {
+  sender.heard_at.reset();
+  sender.answers.clear();
+  for (const auto& [to, receiver] : receivers_) SendLastHeard(to, node, sender);
+}
+
+void Broadcaster::SendLastHeard(NodeId to, NodeId about, const Sender& sender) {
+  if (!reports_only_known_losses_ || to == about || sender.heard_at.has_value() ||
+      sender.announced == 0)
+    return;
+  transmit_(to, Broadcast{.kind = Broadcast::Kind::kLastHeard,
+                          .process = sender.process,
+                          .number = sender.announced,
+                          .payload = ToString(about)});
+}
+
+// A process that this node has never heard may have ended before this node began.
+void Broadcaster::OnLastHeard(const Broadcast& notice) {
+  for (auto& [node, processes] : senders_) {
+    for (Sender& sender : processes) {
+      if (sender.process != notice.process || sender.announced >= notice.number ||
+          ToString(node) != notice.payload)
+        continue;
+      sender.announced = notice.number;
+      // While this node hears the sender, the messages may still come.
+      if (!sender.heard_at.has_value()) ReportMissed(node);
+    }
+  }
+}
+
 void Broadcaster::ReportMissed(NodeId from) {
   if (listener_ != nullptr) listener_->OnBroadcastsMissed(from);
 }
 
 void Broadcaster::Tick(Duration interval) {
   now_ += interval;
-  for (auto& [node, sender] : senders_) {
-    if (now_ - sender.heard_at.value_or(now_) <= kSenderSilenceMax) continue;
-    sender.heard_at.reset();
-    sender.answers.clear();
-    ReportMissed(node);
+  for (auto& [node, processes] : senders_) {
+    for (Sender& sender : processes) {
+      if (now_ - sender.heard_at.value_or(now_) > kSenderSilenceMax) OnSenderLost(node, sender);
+    }
   }
   std::erase_if(receivers_, [this](const auto& each) {
     return now_ - each.second.unreachable_since.value_or(now_) > kRelaySearchTimeout;

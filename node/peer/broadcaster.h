@@ -3,9 +3,13 @@
 // A peer gets a node's messages in order and at most once. Lost ones are sent again for a few
 // seconds. The sender then skips that peer until it responds, and the peer learns of the gap from
 // the next heartbeat. A node sends no heartbeats before its first message.
+//
+// A sender that crashes cannot reveal a gap. Its peers either presume one, or tell each other the
+// last number that they have heard of.
 #ifndef FLOTILLA_NODE_PEER_BROADCASTER_H_
 #define FLOTILLA_NODE_PEER_BROADCASTER_H_
 
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <map>
@@ -28,7 +32,7 @@ class Broadcaster {
     virtual ~Listener() = default;
     // Returns this node's answer.
     virtual std::string OnBroadcast(std::string_view payload) = 0;
-    // This node has missed a message, or cannot tell because their sender has fallen silent.
+    // This node has missed a message, or presumes so because their sender has fallen silent.
     virtual void OnBroadcastsMissed(NodeId from) = 0;
   };
   using Transmit = absl::AnyInvocable<void(NodeId, const PeerItem&)>;
@@ -42,6 +46,9 @@ class Broadcaster {
   // Requires kv::kVersionWithChannels. `done` runs within seconds, and at once if there is no peer
   // to wait for.
   void Send(std::string payload, Done done);
+  // Whether a sender's silence or restart alone is no reason for OnBroadcastsMissed. True requires
+  // kv::kVersionWithKeptSubscribers.
+  void ReportOnlyKnownLosses(bool only_known) { reports_only_known_losses_ = only_known; }
   // Callers should then begin nothing that needs a broadcast.
   bool is_stopping() const { return is_stopping_; }
 
@@ -73,8 +80,9 @@ class Broadcaster {
   struct Sender {
     uint64_t process = 0;
     uint64_t received = 0;
+    uint64_t announced = 0;  // the highest number that is known to have been sent
     std::map<uint64_t, std::string> answers{};  // to the messages that may come again
-    // Absent after a goodbye, and once the listener knows of the silence.
+    // Absent after a goodbye, a long silence, or the start of another process.
     std::optional<Duration> heard_at{};
   };
 
@@ -83,11 +91,17 @@ class Broadcaster {
                      Broadcast::Kind kind = Broadcast::Kind::kHeartbeat);
   void Skip(Receiver& receiver) const;
   void FinishSettled();
+  Sender& SenderOf(NodeId node, uint64_t process);
+  void OnSenderLost(NodeId node, Sender& sender);
+  void EndSender(NodeId node, Sender& sender);
+  void SendLastHeard(NodeId to, NodeId about, const Sender& sender);
+  void OnLastHeard(const Broadcast& notice);
   void ReportMissed(NodeId from);
 
   const uint64_t process_;
   Transmit transmit_;
   Listener* listener_ = nullptr;
+  bool reports_only_known_losses_ = false;
   bool is_stopping_ = false;
   bool has_stopped_ = false;
   // The sum of the ticks, so that a pause of this node is not held against its peers.
@@ -95,7 +109,8 @@ class Broadcaster {
   uint64_t last_ = 0;
   std::map<uint64_t, Pending> pending_;  // by number
   std::map<NodeId, Receiver> receivers_;
-  std::map<NodeId, Sender> senders_;
+  // A node's newest process and the one before, about which news can still arrive.
+  std::map<NodeId, std::array<Sender, 2>> senders_;
 };
 
 }  // namespace flotilla::node

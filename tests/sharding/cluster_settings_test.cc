@@ -19,6 +19,14 @@ TEST(ClusterSettings, KeepTheirEncoding) {
   }
 }
 
+TEST(ClusterSettings, HaveVersionThreeOnlyIfTheyKeepSubscribers) {
+  const ClusterSettings settings{.keep_subscribers = true};
+  const std::string bytes = EncodeClusterSettings(settings);
+  EXPECT_EQ(absl::BytesToHexString(bytes), "5a03000000000000000000000001");
+  EXPECT_EQ(DecodeClusterSettings(bytes).value(), settings);
+  EXPECT_EQ(EncodeClusterSettings({.max_split_bytes = 1})[1], 2);
+}
+
 TEST(ClusterSettings, RefuseValuesOutOfRangeAndLowerLimits) {
   const ClusterSettings now{.max_key_bytes = 100, .max_value_bytes = 100, .max_command_bytes = 100};
   for (const SettingsChange& bad : {SettingsChange{.replicas = 0},

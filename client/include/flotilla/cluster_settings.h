@@ -28,11 +28,14 @@ struct ClusterSettings {
   // The split size grows up to this as nodes get more replicas. Setting `split_bytes` alone resets
   // it to 0, which keeps the split size fixed.
   std::optional<uint64_t> max_split_bytes{};
+  // When a node fails, the other nodes disconnect their Redis subscribers only if they know of a
+  // missed message. Otherwise they also do so if they cannot tell.
+  std::optional<bool> keep_subscribers{};
 
   bool empty() const {
     return !replicas && !leader_zone && !max_key_bytes && !max_value_bytes && !max_command_bytes &&
            !split_bytes && !split_load && !min_shards_per_node && !max_shards_per_node &&
-           !max_split_bytes;
+           !max_split_bytes && !keep_subscribers;
   }
 };
 

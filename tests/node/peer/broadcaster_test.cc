@@ -128,6 +128,60 @@ TEST_F(BroadcasterTest, ASenderThatEndsWithoutAGoodbyeIsReportedOnce) {
   EXPECT_EQ(heard_, (Texts{"a", "b", "missed", "c", "missed", "d"}));
 }
 
+TEST_F(BroadcasterTest, ACrashAloneIsNoKnownLoss) {
+  receiver_.ReportOnlyKnownLosses(true);
+  Send("a");
+  StartSender(2);
+  Send("b");
+  StartSender(3);
+  RunFor(20s);
+  EXPECT_EQ(heard_, (Texts{"a", "b"}));
+}
+
+TEST_F(BroadcasterTest, ACrashBeforeAGapIsRepairedIsAKnownLoss) {
+  receiver_.ReportOnlyKnownLosses(true);
+  carries_messages_ = carries_answers_ = false;
+  Send("a");
+  carries_messages_ = true;
+  Send("b");
+  StartSender(2);
+  RunFor(20s);
+  EXPECT_EQ(heard_, Texts{"missed"});
+}
+
+TEST_F(BroadcasterTest, ALateMessageOfAnEarlierProcessRepeatsNothing) {
+  receiver_.ReportOnlyKnownLosses(true);
+  const Broadcast early{.process = 1, .number = 1, .payload = "a"};
+  const Broadcast late{.process = 2, .number = 1, .payload = "b"};
+  for (const Broadcast& one : {early, late, early, late}) receiver_.OnBroadcast(NodeId(1), one);
+  EXPECT_EQ(heard_, (Texts{"a", "b"}));
+}
+
+// Node 3 has had both messages of node 1.
+TEST_F(BroadcasterTest, AThirdNodeRevealsWhatACrashedSenderCannot) {
+  for (const uint64_t process : {2, 3, 4}) {
+    const uint64_t received = process == 4 ? 2 : 1;
+    heard_.clear();
+    receiver_.ReportOnlyKnownLosses(true);
+    Broadcaster third(7, [this](NodeId to, const PeerItem& item) {
+      if (to == NodeId(2)) receiver_.OnBroadcast(NodeId(3), std::get<Broadcast>(item));
+    });
+    third.ReportOnlyKnownLosses(true);
+    for (const uint64_t number : {1, 2}) {
+      const Broadcast message{.process = process, .number = number, .payload = "m"};
+      third.OnBroadcast(NodeId(1), message);
+      if (number <= received) receiver_.OnBroadcast(NodeId(1), message);
+    }
+    // In the first round the news comes before the receiver has noticed the silence itself.
+    if (process == 2) third.OnReachable(NodeId(2));
+    third.Tick(6s);
+    receiver_.Tick(6s);
+    third.OnReachable(NodeId(2));
+    third.OnReachable(NodeId(2));
+    EXPECT_EQ(heard_, (Texts{"m", received == 2 ? "m" : "missed"})) << process;
+  }
+}
+
 TEST_F(BroadcasterTest, OnlyAWindowOfBytesIsUnanswered) {
   carries_answers_ = false;
   for (int i = 0; i < 6; ++i) Send(std::string(1 << 20, 'x'));
@@ -142,6 +196,8 @@ TEST(GoldenFormats, BroadcastAndAnswer) {
   writer.Add(Broadcast{Broadcast::Kind::kMessage, 7, 6, 5, "m"}, MonoTime());
   writer.Add(BroadcastAnswer{true, 7, 6, "n"}, MonoTime());
   EXPECT_EQ(writer.Take(4).substr(3), "\x2a\1\7\6\5\1m\x2b\1\7\6\1n");
+  writer.Add(Broadcast{Broadcast::Kind::kLastHeard, 7, 6, 0, "3"}, MonoTime());
+  EXPECT_EQ(writer.Take(5).substr(3), std::string("\x2a\4\7\6\0\1\x33", 7));
 }
 
 }  // namespace

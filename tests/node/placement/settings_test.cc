@@ -209,6 +209,19 @@ TEST(NodeSettings, AClusterOfAnOlderVersionHasNoneAndTakesNone) {
   EXPECT_TRUE(absl::IsUnimplemented(Configure(rig, {.replicas = 5}).status()));
 }
 
+TEST(NodeSettings, OnlyAClusterOfVersionFiveKeepsSubscribers) {
+  for (const uint32_t version : {4U, 5U}) {
+    NodeRig rig(5, 3, 3, [version](NodeOptions& options) {
+      AsNewCluster(options);
+      options.supported_version = version;
+    });
+    rig.StartAll();
+    EXPECT_EQ(Configure(rig, {}).value().keep_subscribers, version == 5);
+    EXPECT_FALSE(Configure(rig, {.keep_subscribers = false}).value().keep_subscribers);
+    EXPECT_EQ(Configure(rig, {.keep_subscribers = true}).ok(), version == 5);
+  }
+}
+
 TEST(NodeSettings, AFlagOverridesTheSplitSizeAndOverwritesSplitNothing) {
   NodeRig rig(6, 3, 3, [](NodeOptions& options) {
     options.replicas = 3;

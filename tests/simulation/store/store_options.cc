@@ -152,6 +152,8 @@ StoreOptions StoreOptions::Draw(const RunRequest& request, const std::set<Featur
     cluster.node.compact_log_entries = random.Between(1, 5);
   }
   options.has_cluster_wide_sessions = SimWorld(request.seed).Stream("sessions").Chance(1, 3);
+  cluster.node.initial_settings.keep_subscribers =
+      options.Has(Feature::kChannels) && SimWorld(request.seed).Stream("subscribers").Chance(1, 2);
   DrawLockSituations(SimWorld(request.seed).Stream("locks"), options);
   return options;
 }

@@ -82,9 +82,13 @@ uint32_t VersionOfContents(const node::PeerItem& item) {
   if (const auto* report = std::get_if<node::MetadataReport>(&item)) {
     return VersionOfRecord(report->self);
   }
+  if (const auto* broadcast = std::get_if<node::Broadcast>(&item)) {
+    return broadcast->kind == node::Broadcast::Kind::kLastHeard ? 5 : 4;
+  }
   uint32_t version = 1;
   const auto* update = std::get_if<node::MetadataUpdate>(&item);
   if (update == nullptr || !update->news.has_value()) return version;
+  if (update->news->settings.keep_subscribers) version = 5;
   for (const auto& record : update->news->nodes)
     version = std::max(version, VersionOfRecord(record));
   return version;

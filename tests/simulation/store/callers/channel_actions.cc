@@ -200,10 +200,19 @@ class ChannelTrial : public std::enable_shared_from_this<ChannelTrial> {
     return is_owed;
   }
 
+  // A node that dies before the subscriber's node hears from it leaves no trace of its messages. If
+  // the cluster keeps subscribers, neither may its last messages.
+  bool MayLossGoUnnoticed() const {
+    ClusterHost& host = *context_.run.host;
+    const bool has_died = host.node(at_publisher_.node) == nullptr ||
+                          host.machine(at_publisher_.node).life() != publisher_life_;
+    const bool keeps = context_.run.options.node.initial_settings.keep_subscribers;
+    return !publisher_->is_open() && (next_ == 0 || (keeps && has_died));
+  }
+
   void AwaitMessages() {
     const bool is_owed = IsMessageOwed();
-    // A node that dies before the subscriber's node hears from it leaves no trace of its messages.
-    if (is_owed && subscriber_->is_open() && (publisher_->is_open() || next_ > 0))
+    if (is_owed && subscriber_->is_open() && !MayLossGoUnnoticed())
       return context_.run.After(std::chrono::milliseconds(50),
                                 [self = shared_from_this()] { self->AwaitMessages(); });
     if (is_owed && context_.run.host->node(at_subscriber_.node) != nullptr)
@@ -226,6 +235,7 @@ class ChannelTrial : public std::enable_shared_from_this<ChannelTrial> {
   const std::string prefix_ = kKeyPrefixes[random_.Below(std::size(kKeyPrefixes))];
   const Endpoint at_subscriber_{caller_.endpoint.node, DrawLogin()};
   const Endpoint at_publisher_{caller_.AnyNode(), DrawLogin()};
+  const uint64_t publisher_life_ = context_.run.host->machine(at_publisher_.node).life();
   const std::shared_ptr<RedisClient> subscriber_ =
       context_.ports.Connect(at_subscriber_, random_.Chance(1, 2));
   const std::shared_ptr<RedisClient> publisher_ =
