@@ -29,6 +29,7 @@ flotilla_library(kv
     redis/arguments.cc
     redis/bit_commands.cc
     redis/commands.cc
+    redis/glob.cc
     redis/hash_commands.cc
     redis/key_commands.cc
     redis/key_copies.cc
@@ -113,6 +114,7 @@ flotilla_library(kv
     metadata/operation_record.h
     redis/arguments.h
     redis/commands.h
+    redis/glob.h
     redis/key_copies.h
     redis/key_indexes.h
     redis/lifetimes.h

@@ -7,6 +7,7 @@
 #include "flotilla/v1/kv.pb.h"
 #include "health/status_codec.h"
 #include "kv/redis/arguments.h"
+#include "kv/redis/glob.h"
 #include "node/api/errors.h"
 #include "server/core/codec/cluster_codec.h"
 #include "server/core/codec/plan_codec.h"
@@ -60,8 +61,8 @@ TEST(Fuzz, RedisGlob) {
     const std::string_view text = input.substr(space + 1);
     std::string literal;
     for (const char c : text) literal += {'\\', c};
-    EXPECT_TRUE(kv::redis::MatchesGlob(literal, text));
-    return kv::redis::MatchesGlob(input.substr(0, space), text);
+    EXPECT_TRUE(kv::redis::Glob(literal).Matches(text));
+    return kv::redis::Glob(input.substr(0, space)).Matches(text);
   });
 }
 

@@ -11,6 +11,7 @@ flotilla_test(kv
     expiry_test.cc
     fair_shares_test.cc
     fingerprint_test.cc
+    glob_test.cc
     golden_codecs.h
     history_test.cc
     leases_test.cc

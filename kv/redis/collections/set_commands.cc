@@ -10,6 +10,7 @@
 #include "kv/redis/collections/random_members.h"
 #include "kv/redis/collections/rebuild.h"
 #include "kv/redis/collections/set_algebra.h"
+#include "kv/redis/glob.h"
 
 namespace flotilla::kv::redis {
 
@@ -101,6 +102,7 @@ Reply SetScan(const Collection& set, const ScanOptions& options) {
   uint32_t last = 0;
   uint32_t next = 0;
   const uint64_t first = set.LowerBound(ChecksumPrefix(static_cast<uint32_t>(options.cursor)));
+  const Glob glob(options.pattern);
   set.Walk(first, Direction::kForward, [&](std::string_view element) {
     const uint32_t checksum = ChecksumOfElement(element);
     if ((seen >= count || bytes >= kSetScanBytes) && checksum != last) {
@@ -111,7 +113,7 @@ Reply SetScan(const Collection& set, const ScanOptions& options) {
     bytes += element.size();
     last = checksum;
     const std::string_view member = MemberOf(ValueType::kSet, element);
-    return !MatchesGlob(options.pattern, member) || listing.Add(member);
+    return !glob.Matches(member) || listing.Add(member);
   });
   return listing.AppendTo(ScanReply(next, listing.size(), ""));
 }

@@ -12,6 +12,7 @@
 #include "kv/expiry.h"
 #include "kv/redis/arguments.h"
 #include "kv/redis/commands.h"
+#include "kv/redis/glob.h"
 #include "kv/redis/key_copies.h"
 #include "kv/redis/size_errors.h"
 #include "node/api/errors.h"
@@ -289,10 +290,11 @@ class Evaluation::Run final : private kv::redis::CopySource {
     Question question{.job = *job_, .command = words};
     if (!MayRead() || !Ask(question)) return {};
     std::set<std::string_view> keys(question.answer.begin(), question.answer.end());
+    const kv::redis::Glob glob(words[1]);
     for (const auto& [key, entry] : copies_.entries()) {
       if (!entry.is_used()) continue;
       keys.erase(key);
-      if (entry.item.has_value() && kv::redis::MatchesGlob(words[1], key)) keys.insert(key);
+      if (entry.item.has_value() && glob.Matches(key)) keys.insert(key);
     }
     Reply reply = kv::redis::ArrayHead(keys.size());
     for (const std::string_view key : keys) reply += kv::redis::Bulk(key);

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <optional>
 
-#include "kv/redis/arguments.h"
+#include "kv/redis/glob.h"
 #include "kv/redis/reply.h"
 #include "node/api/errors.h"
 #include "server/core/access/key_set.h"
@@ -24,8 +24,9 @@ void KeySearch::Read(kv::ScanPage page) {
 void KeySearch::OnPage(kv::ReadResult page) {
   constexpr size_t kMostVisited = 100'000;
   visited_ += page.rows.size();
+  const kv::redis::Glob glob(pattern_);
   for (std::optional<kv::Row>& row : page.rows) {
-    if (!kv::redis::MatchesGlob(pattern_, row->key)) continue;
+    if (!glob.Matches(row->key)) continue;
     account_.Take(sizeof(std::string) + row->key.size());
     keys_.push_back(std::move(row->key));
   }
