@@ -156,6 +156,7 @@ flotilla_library(server_redis
     core/redis/subscriptions.cc
     core/redis/topology.cc
     core/redis/transaction_commands.cc
+    core/redis/user_turns.cc
     core/redis/write_feeds.cc
   HEADERS
     core/scripts/effects.h
@@ -191,10 +192,12 @@ flotilla_library(server_redis
     core/redis/slot_routing.h
     core/redis/subscriptions.h
     core/redis/topology.h
+    core/redis/user_turns.h
     core/redis/vocabulary.h
     core/redis/watched_keys.h
     core/redis/write_feeds.h
   DEPS
+    absl::btree
     flotilla::server_gateway
     flotilla::server_lua
   PRIVATE_DEPS

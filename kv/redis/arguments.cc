@@ -18,33 +18,6 @@ namespace {
 // The largest long double fits.
 constexpr size_t kFloatBytesMax = 5 << 10;
 
-// Each of these moves `at` behind the piece of the pattern that it has read.
-
-bool MatchesClass(std::string_view pattern, size_t& at, char c) {
-  const bool negated = pattern.substr(at).starts_with('^');
-  bool found = false;
-  for (at += negated ? 1 : 0; at < pattern.size() && pattern[at] != ']'; ++at) {
-    if (pattern[at] == '\\' && at + 1 < pattern.size()) {
-      found |= pattern[++at] == c;
-    } else if (at + 2 < pattern.size() && pattern[at + 1] == '-') {
-      found |= std::min(pattern[at], pattern[at + 2]) <= c &&
-               c <= std::max(pattern[at], pattern[at + 2]);
-      at += 2;
-    } else {
-      found |= pattern[at] == c;
-    }
-  }
-  at = std::min(at + 1, pattern.size());
-  return found != negated;
-}
-
-bool MatchesByte(std::string_view pattern, size_t& at, char c) {
-  const char wanted = pattern[at++];
-  if (wanted == '[') return MatchesClass(pattern, at, c);
-  if (wanted == '\\' && at < pattern.size()) return pattern[at++] == c;
-  return wanted == '?' || wanted == c;
-}
-
 }  // namespace
 
 bool Is(std::string_view word, std::string_view name) {
@@ -69,27 +42,6 @@ std::string FormatFloat(long double number) {
   while (text.back() == '0') text.pop_back();
   if (text.back() == '.') text.pop_back();
   return text == "-0" ? "0" : text;
-}
-
-// A mismatch goes back to the last star only, so no pattern takes exponential time.
-bool MatchesGlob(std::string_view pattern, std::string_view text) {
-  size_t at = 0;
-  size_t behind_star = 0;
-  size_t star_covers = 0;  // the text up to here
-  for (size_t i = 0; i < text.size();) {
-    if (at < pattern.size() && pattern[at] == '*') {
-      behind_star = ++at;
-      star_covers = i;
-    } else if (at < pattern.size() && MatchesByte(pattern, at, text[i])) {
-      ++i;
-    } else if (behind_star > 0) {
-      at = behind_star;
-      i = ++star_covers;
-    } else {
-      return false;
-    }
-  }
-  return pattern.find_first_not_of('*', at) == std::string_view::npos;
 }
 
 std::optional<Reply> ParseScanOptions(std::span<const std::string> words, ScanOptions& options) {

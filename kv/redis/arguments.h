@@ -19,9 +19,7 @@ bool Is(std::string_view word, std::string_view name);
 std::optional<long double> ParseFloat(const std::string& text);
 std::string FormatFloat(long double number);
 
-// Patterns have *, ?, [a-z], [^a] and the backslash.
-bool MatchesGlob(std::string_view pattern, std::string_view text);
-// Matching takes up to this many steps for each byte of text.
+// Bounds the memory of a Glob, and its steps for each byte of text.
 inline constexpr size_t kPatternBytesMax = 1024;
 inline constexpr const char* kPatternTooLong = "-ERR a pattern has at most 1024 bytes\r\n";
 

@@ -24,6 +24,7 @@ flotilla_test(server
     config/memory_budget_test.cc
     network/pages_test.cc
     process/recent_events_test.cc
+    core/redis_channels_test.cc
     core/redis_connection_test.cc
     core/redis_fixture.h
     core/redis_overload_test.cc

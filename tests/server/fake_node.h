@@ -45,6 +45,7 @@ class FakeNode : public node::Node {
       [](const sharding::Step&) { return kv::OperationId(1); };
   std::function<absl::StatusOr<node::PlanPreview>(const std::vector<node::DutyChange>&)> on_plan =
       [](const std::vector<node::DutyChange>&) { return node::PlanPreview(); };
+  std::function<void(const node::PeerItem&)> on_transmit = [](const node::PeerItem&) {};
   node::NodeStatus status;
   std::vector<std::pair<sharding::ShardDescriptor, node::Route>> shards;
   bool ready = true;
@@ -123,7 +124,8 @@ class FakeNode : public node::Node {
 
  private:
   uint64_t version_ = 0;
-  node::Broadcaster broadcaster_{1, nullptr};
+  node::Broadcaster broadcaster_{1,
+                                 [this](NodeId, const node::PeerItem& item) { on_transmit(item); }};
 };
 
 }  // namespace flotilla::server

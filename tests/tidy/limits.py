@@ -57,7 +57,8 @@ FIXED = {
         kReaderReservationLimit key_search.kMostVisited
         kMaxOpenRequestBytes login_tickets.kLifetime resp_reader.kMaxLineBytes
         resp_reader.kMaxReplyBytes resp_reader.kMaxReplyDepth resp_reader.kMaxStringBytes
-        kProcessedBytesMax list_commands.kRunsMax kCopiedBytesMax kPoppedBytesMax""",
+        kProcessedBytesMax list_commands.kRunsMax kCopiedBytesMax kPoppedBytesMax
+        kConfigPatternsMax kReportsInMultiMax""",
     "a margin for clocks, disks or peers, which is at its floor": """
         kAnswerCounts kAskAroundAfterwards kAskAroundWhileJoining kClockAgreementMs kClockRateParts
         kClockReadingLife kClockTolerance kConnectTime kEmptyForGood kLeastExpected

@@ -11,6 +11,7 @@ namespace flotilla::server::redis {
 namespace {
 
 using ChannelAction = ChannelRequest::Action;
+using Reach = ChannelBus::Reach;
 
 UserQuota* ChannelQuotaOf(const Client& client) {
   Guard* const guard = client.service.gateway.guard();
@@ -53,6 +54,9 @@ void Subscribe(Client& client, const Words& words, ReplyTo done) {
   if (refusal.ok()) refusal = client.service.subscriptions.RefuseToAdd(client, Kind, names);
   if (refusal.ok()) refusal = TakeChannelRate(client, names.size());
   if (!refusal.ok()) return done(ToReply(refusal));
+  client.service.channels.DeliverHeld();
+  // That may have disconnected the client.
+  if (client.quits) return done("");
   for (const std::string& name : names) {
     client.service.subscriptions.Add(client, Kind, name);
     if (!ConfirmSubscription(client, Kind, words[0], Bulk(name))) break;
@@ -62,9 +66,11 @@ void Subscribe(Client& client, const Words& words, ReplyTo done) {
 
 template <ChannelKind Kind>
 void Unsubscribe(Client& client, const Words& words, ReplyTo done) {
-  const std::set<std::string>& own = client.subscriber.names[Kind];
-  const Words names =
-      words.size() > 1 ? Words(words.begin() + 1, words.end()) : Words(own.begin(), own.end());
+  Words names(words.begin() + 1, words.end());
+  if (names.empty()) {
+    for (const Subscription* const one : client.subscriber.names[Kind])
+      names.emplace_back(one->name());
+  }
   if (names.empty()) ConfirmSubscription(client, Kind, words[0], Null(client.resp3));
   for (const std::string& name : names) {
     client.service.subscriptions.Remove(client, Kind, name);
@@ -93,10 +99,10 @@ void PublishOne(Client& client, const Words& words, ReplyTo done) {
 }
 
 // A client that follows MOVED asks every master itself.
-void AskAboutChannels(Client& client, const std::vector<ChannelRequest>& requests,
-                      absl::AnyInvocable<void(ChannelResults)> done) {
-  if (client.redirect || requests.empty()) return done(client.service.channels.RunHere(requests));
-  client.service.channels.RunEverywhere(requests, std::move(done));
+void AskAboutChannels(Client& client, std::vector<ChannelRequest> requests, ChannelBus::Done done) {
+  client.service.channels.Run(client.auth->user(),
+                              client.redirect ? Reach::kThisNode : Reach::kAllNodes,
+                              std::move(requests), std::move(done));
 }
 
 template <ChannelKind Kind>
@@ -107,7 +113,7 @@ void CountSubscribers(Client& client, const Words& words, ReplyTo done) {
   if (!refusal.ok()) return done(ToReply(refusal));
   std::vector<ChannelRequest> requests;
   for (const std::string& name : names) requests.push_back({ChannelAction::kCount, Kind, name});
-  AskAboutChannels(client, requests,
+  AskAboutChannels(client, std::move(requests),
                    [words, done = std::move(done)](const ChannelResults& results) mutable {
                      Reply reply = ArrayHead(2 * results.counts.size());
                      for (size_t i = 0; i < results.counts.size(); ++i)
@@ -142,7 +148,7 @@ void ListChannels(Client& client, const Words& words, ReplyTo done) {
   const std::string pattern = words.size() == 3 ? words[2] : "*";
   if (pattern.size() > kv::redis::kPatternBytesMax) return done(kv::redis::kPatternTooLong);
   node::Error refusal = RefuseChannelUse(client, node::Action::kRead, Kind, {});
-  if (!client.service.channels.has_room_for_list())
+  if (!client.service.channels.HasRoomForList(client.auth->user()))
     refusal = node::Overloaded("too many lists of channels are being collected");
   if (refusal.ok()) refusal = TakeChannelRate(client, 1);
   if (!refusal.ok()) return done(ToReply(refusal));
@@ -210,12 +216,13 @@ void Publish(Client& client, std::vector<Words> commands,
   }
   if (UserQuota* const quota = ChannelQuotaOf(client))
     quota->Add(requests.size(), bytes, client.service.gateway.clock().Now());
-  client.service.channels.RunEverywhere(
-      requests, [done = std::move(done)](const ChannelResults& results) mutable {
-        std::vector<Reply> replies;
-        for (const uint64_t count : results.counts) replies.push_back(Count(count));
-        done(std::move(replies));
-      });
+  client.service.channels.Run(client.auth->user(), Reach::kAllNodes, std::move(requests),
+                              [done = std::move(done)](const ChannelResults& results) mutable {
+                                std::vector<Reply> replies;
+                                for (const uint64_t count : results.counts)
+                                  replies.push_back(Count(count));
+                                done(std::move(replies));
+                              });
 }
 
 void AbandonPublish(Client& client, const std::vector<Words>& commands, const node::Error& error) {
@@ -225,7 +232,8 @@ void AbandonPublish(Client& client, const std::vector<Words>& commands, const no
   std::vector<ChannelRequest> requests;
   for (const Words& words : commands)
     requests.push_back({ChannelAction::kDisconnect, KindPublishedTo(words), words[1]});
-  client.service.channels.RunEverywhere(requests, [](const ChannelResults&) {});
+  client.service.channels.Run(client.auth->user(), Reach::kAllNodes, std::move(requests),
+                              [](const ChannelResults&) {});
 }
 
 }  // namespace flotilla::server::redis

@@ -178,10 +178,12 @@ void RedisConnection::ProcessInput() {
   if (processing_) return;
   const bool has_work = next_.has_value() || parser_.buffered() > 0 || !backlog_.empty() ||
                         !batch_.empty() || !to_publish_.empty();
-  if (has_work && !busy_) {
+  if (has_work && !busy_ && !quits()) {
     processing_ = true;
     client_.service.topology.Refresh();
-    while (!busy_ && !quits() && Step()) continue;
+    UserTurns& turns = client_.service.turns;
+    if (!turns.Repeat(client_.auth->user(), [this] { return Step() && !busy_ && !quits(); }))
+      turns.Await(client_.auth->user(), Pause());
     processing_ = false;
   }
   CountInput();

@@ -85,10 +85,18 @@ class Listing final : public KeyspaceWalk {
   }
 
  private:
+  // The pages of many connections can arrive together.
   void OnPage(kv::ReadResult page) override {
+    for (const std::optional<kv::Row>& row : page.rows) account_.Take(row->key.size());
+    client_.service.turns.Run(client_.auth->user(), [this, self = shared_from_this(),
+                                                     read = std::move(page)] { Filter(read); });
+  }
+
+  void Filter(const kv::ReadResult& page) {
     for (const std::optional<kv::Row>& row : page.rows) {
+      account_.Release(row->key.size());
       if (options_.type.has_value() && !Is(*options_.type, kv::RedisName(row->type))) continue;
-      if (!kv::redis::MatchesGlob(options_.pattern, row->key)) continue;
+      if (!glob_.Matches(row->key)) continue;
       keys_ += Bulk(row->key);
       ++found_;
     }
@@ -105,6 +113,7 @@ class Listing final : public KeyspaceWalk {
   }
 
   const ScanOptions options_;
+  const Glob glob_{options_.pattern};
   const bool has_cursor_;
   Reply keys_;
   size_t found_ = 0;

@@ -76,6 +76,12 @@ Lookup LookUp(Words& words) {
   return found;
 }
 
+bool IsReport(const NodeCommand& command) {
+  const std::string_view group = command.name.substr(0, command.name.find('|'));
+  return group == "info" || group == "role" || group == "command" || group == "config" ||
+         command.name == "client|list" || (group == "cluster" && command.name != "cluster|keyslot");
+}
+
 Reply OverBudget(bool has_written) {
   node::Error error = node::Overloaded("too many bytes of answers wait to be read");
   error.outcome = has_written ? node::Outcome::kUnknown : node::Outcome::kNotApplied;

@@ -43,6 +43,13 @@ struct Lookup {
 // Checks the arity too, and leaves a known name in lower case.
 Lookup LookUp(Words& words);
 
+// Whether the command describes the node or the cluster, at a cost that its own size does not
+// bound. EXEC answers all commands in one step, so a transaction may have only a few of these.
+bool IsReport(const NodeCommand& command);
+inline constexpr size_t kReportsInMultiMax = 64;
+inline constexpr const char* kTooManyReports =
+    "-ERR a transaction has at most 64 of INFO, ROLE, COMMAND, CONFIG, CLUSTER and CLIENT LIST\r\n";
+
 // Answers a command that comes between MULTI and EXEC.
 Reply Enqueue(Client& client, const Lookup& found, Words words);
 

@@ -71,8 +71,8 @@ std::string StatsSection(const Client& client) {
          InfoLine("total_net_output_bytes", traffic.bytes_sent) +
          InfoLine("rejected_connections", RefusedConnections(service) - traffic.earlier_refusals) +
          InfoLine("evicted_keys", 0) +
-         InfoLine("pubsub_channels", service.subscriptions.Of(kChannel).size()) +
-         InfoLine("pubsub_patterns", service.subscriptions.Of(kChannelPattern).size());
+         InfoLine("pubsub_channels", service.subscriptions.CountNames(kChannel)) +
+         InfoLine("pubsub_patterns", service.subscriptions.CountNames(kChannelPattern));
 }
 
 // DBSIZE needs the same right. Guard::Authorize would fail without a majority, and would write each
@@ -190,13 +190,19 @@ Reply GetConfig(Client& client, const Words& words) {
       {"proto-max-bulk-len", std::to_string(client.service.options.limits->max_value_bytes)},
       {"save", ""},
       {"timeout", "0"}};
+  constexpr size_t kConfigPatternsMax = 1024;
+  if (words.size() - 2 > kConfigPatternsMax)
+    return Error("ERR CONFIG GET takes at most 1024 patterns");
+  std::vector<Glob> globs;
+  for (const std::string& pattern : std::span(words).subspan(2)) {
+    if (pattern.size() > kv::redis::kPatternBytesMax) return kv::redis::kPatternTooLong;
+    globs.emplace_back(absl::AsciiStrToLower(pattern));
+  }
   Reply pairs;
   size_t count = 0;
   for (const auto& setting : settings) {
-    const auto matches = [&](const std::string& pattern) {
-      return kv::redis::MatchesGlob(absl::AsciiStrToLower(pattern), setting.first);
-    };
-    if (std::none_of(words.begin() + 2, words.end(), matches)) continue;
+    if (std::ranges::none_of(globs, [&](const Glob& glob) { return glob.Matches(setting.first); }))
+      continue;
     pairs += Bulk(setting.first) + Bulk(setting.second);
     ++count;
   }

@@ -24,6 +24,7 @@
 #include "server/core/redis/limit_refusals.h"
 #include "server/core/redis/scan_cursors.h"
 #include "server/core/redis/topology.h"
+#include "server/core/redis/user_turns.h"
 #include "server/core/redis/vocabulary.h"
 #include "server/core/redis/watched_keys.h"
 #include "server/core/scripts/job_runner.h"
@@ -80,7 +81,7 @@ struct Service {
   Service(node::Node& node, std::shared_ptr<ShardCaller> shard_caller, ServiceOptions given)
       : options(std::move(given)),
         gateway(shard_caller->gateway()),
-        channels(node, subscriptions),
+        channels(node, gateway, subscriptions, turns),
         shards(std::move(shard_caller)),
         topology(node, shards->ranges(), gateway.clock(), options.address,
                  options.cluster_address) {
@@ -106,6 +107,7 @@ struct Service {
                                options.metrics != nullptr ? *options.metrics : own_metrics};
   std::map<uint64_t, const Client*> clients;  // by id; outlives the calls of `shards`
   Subscriptions subscriptions{input};
+  UserTurns turns{gateway.executor(), gateway.clock()};  // keeps connections alive
   ChannelBus channels;
   // By client, the task that follows its PipelineBatch. It owns the connection, so a batch that
   // kept it would never be freed if the server ended first.
@@ -131,8 +133,9 @@ struct Service {
 // What lies between MULTI and EXEC.
 struct Transaction {
   std::vector<Words> commands;
-  size_t bytes = 0;   // of all commands, also the refused ones
-  size_t memory = 0;  // of `commands`
+  size_t bytes = 0;    // of all commands, also the refused ones
+  size_t memory = 0;   // of `commands`
+  size_t reports = 0;  // see IsReport
   bool has_error = false;
 };
 

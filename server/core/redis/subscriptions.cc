@@ -1,5 +1,9 @@
 #include "server/core/redis/subscriptions.h"
 
+#include <algorithm>
+#include <new>
+#include <utility>
+
 #include "absl/strings/str_cat.h"
 #include "base/limit.h"
 #include "node/api/errors.h"
@@ -10,11 +14,29 @@ namespace flotilla::server::redis {
 
 namespace {
 
-// Every message is compared with every pattern, on the node's thread.
-FLOTILLA_LIMIT(size_t, kAllPatternsBytesMax, 256 << 10, 16 << 10);
+using kv::redis::LiteralPrefixOf;
 
-// The name is in two trees, and the client in a third.
-size_t BytesOfSubscription(const std::string& name) { return 2 * name.size() + 224; }
+// A message can be compared with all of them, on the node's thread.
+FLOTILLA_LIMIT(uint64_t, kComplexPatternsMax, 12'000, 100);
+// About a tenth of a second.
+FLOTILLA_LIMIT(size_t, kListStepsMax, 128 << 20, 1 << 20);
+
+// The record, its overhead in the heap, and its pointers in two trees that may be half empty.
+Usage UsageOfSubscription(std::string_view name) { return {.bytes = 64 + name.size()}; }
+
+bool IsComplex(std::string_view pattern) {
+  const std::string_view rest = pattern.substr(LiteralPrefixOf(pattern).size());
+  return !rest.empty() && rest != "*";
+}
+
+// At least the steps and the memory of its Glob.
+Usage UsageOfComplex(std::string_view pattern) {
+  return {.count = 1 + pattern.size() / 64, .bytes = 1024 + 32 * pattern.size()};
+}
+
+const std::string& ChargedUserOf(const Client& client) {
+  return client.subscriber.is_subscribed() ? client.subscriber.charged_user : client.auth->user();
+}
 
 node::Error OverChannelLimit(const char* what) {
   return node::InvalidRequest(absl::InvalidArgumentError(what));
@@ -27,8 +49,8 @@ bool MayKeepSubscriptions(Client& client, const Guard& guard) {
       subscriber.checked_user == client.auth->user())
     return true;
   for (const ChannelKind kind : kChannelKinds) {
-    for (const std::string& name : subscriber.names[kind]) {
-      if (!RefuseChannel(client, node::Action::kRead, kind, name).ok()) return false;
+    for (const Subscription* const one : subscriber.names[kind]) {
+      if (!RefuseChannel(client, node::Action::kRead, kind, one->name()).ok()) return false;
     }
   }
   subscriber.checked_adoption = guard.adoptions();
@@ -36,24 +58,30 @@ bool MayKeepSubscriptions(Client& client, const Guard& guard) {
   return true;
 }
 
-bool MayReceiveNow(Client& client) {
+// Disconnects a subscriber that has lost its login or a permission.
+bool MayReceive(Client& client) {
+  if (!client.subscriber.is_subscribed()) return false;
   const Guard* const guard = client.service.gateway.guard();
-  if (guard != nullptr && !guard->IsCertain())
-    client.subscriber.disconnect("this node cannot confirm the subscriber's permissions");
-  return client.subscriber.is_subscribed() && RecheckSubscriber(client);
+  if (guard == nullptr || MayKeepSubscriptions(client, *guard)) return true;
+  client.subscriber.disconnect("the subscriber has lost its login or a permission");
+  return false;
 }
 
 }  // namespace
 
+bool SubscriptionOrder::operator()(const Subscription* a, const Subscription* b) const {
+  const int order = a->name().compare(b->name());
+  return order == 0 ? a->client->id < b->client->id : order < 0;
+}
+
 node::Error RefuseChannel(const Client& client, node::Action action, ChannelKind kind,
-                          const std::string& name) {
+                          std::string_view name) {
   if (name.size() > kv::redis::kPatternBytesMax)
     return OverChannelLimit("a channel or pattern has at most 1024 bytes");
   Guard* const guard = client.service.gateway.guard();
   if (guard == nullptr) return {};
-  const std::string from =
-      kind == kChannelPattern ? name.substr(0, name.find_first_of("*?[\\")) : name;
-  const std::string to = from == name ? name + '\0' : EndOfPrefix(from);
+  const std::string from(kind == kChannelPattern ? LiteralPrefixOf(name) : name);
+  const std::string to = from == name ? from + '\0' : EndOfPrefix(from);
   const absl::Status allowed = guard->Authorize(client.auth->user(), action, {from, to});
   if (!absl::IsPermissionDenied(allowed))
     return allowed.ok() ? node::Error() : node::NotAuthorized(allowed);
@@ -62,13 +90,9 @@ node::Error RefuseChannel(const Client& client, node::Action action, ChannelKind
       " all the channels of this request")));
 }
 
-bool RecheckSubscriber(Client& client) {
+void RecheckSubscriber(Client& client) {
   const Guard* const guard = client.service.gateway.guard();
-  if (guard == nullptr || !client.subscriber.is_subscribed() ||
-      MayKeepSubscriptions(client, *guard))
-    return true;
-  client.subscriber.disconnect("the subscriber has lost its login or a permission");
-  return false;
+  if (guard != nullptr && guard->IsCertain()) MayReceive(client);
 }
 
 bool PushTo(Client& client, std::string_view bytes) {
@@ -80,85 +104,165 @@ bool PushTo(Client& client, std::string_view bytes) {
 
 node::Error Subscriptions::RefuseToAdd(const Client& client, ChannelKind kind,
                                        std::span<const std::string> names) const {
-  size_t bytes = 0;
-  size_t pattern_bytes = pattern_bytes_;
-  for (const std::string& name : names) {
-    if (!client.subscriber.names[kind].contains(name)) bytes += BytesOfSubscription(name);
-    if (kind == kChannelPattern && !Of(kind).contains(name)) pattern_bytes += name.size();
+  const std::string& user = ChargedUserOf(client);
+  Usage of_connection = client.subscriber.usage;
+  Usage more;
+  for (const std::string_view name : names) {
+    if (client.subscriber.names[kind].contains(name)) continue;
+    of_connection += UsageOfSubscription(name);
+    more += UsageOfSubscription(name);
+    if (kind != kChannelPattern || !IsComplex(name)) continue;
+    of_connection += UsageOfComplex(name);
+    if (!HasComplexPattern(user, name)) more += UsageOfComplex(name);
   }
-  if (pattern_bytes > kAllPatternsBytesMax)
-    return OverChannelLimit("the patterns of a node's subscribers have at most 256 KiB together");
-  if (client.subscriber.bytes + bytes > bytes_max_ / 2)
+  // One connection leaves a quarter to its user's others, as one user does to other users.
+  if (of_connection.count > kComplexPatternsMax / 4 * 3)
+    return OverChannelLimit("a connection has at most 9000 patterns other than a prefix and *");
+  if (of_connection.bytes > bytes_max_ / 4 * 3)
     return OverChannelLimit(
-        "a connection's subscriptions take at most an eighth of request.max-input-size");
-  if (bytes_ + bytes > bytes_max_)
-    return node::Overloaded("subscriptions take a quarter of request.max-input-size");
+        "a connection's subscriptions take at most three eighths of request.max-input-size");
+  const Usage own = usage_.Of(user);
+  if (more.count > RoomFor(own.count, usage_.total().count, kComplexPatternsMax))
+    return OverChannelLimit("the user has its share of 12000 patterns other than a prefix and *");
+  if (more.bytes > RoomFor(own.bytes, usage_.total().bytes, bytes_max_))
+    return node::Overloaded("the user's subscriptions take their share of request.max-input-size");
   return {};
 }
 
-void Subscriptions::Add(Client& client, ChannelKind kind, const std::string& name) {
-  if (!client.subscriber.names[kind].insert(name).second) return;
+void Subscriptions::Add(Client& client, ChannelKind kind, std::string_view name) {
+  Subscriber& subscriber = client.subscriber;
+  if (subscriber.names[kind].contains(name)) return;
   // The earlier names may have been checked for another user.
-  if (client.subscriber.checked_user != client.auth->user()) client.subscriber.checked_adoption = 0;
-  Clients& clients = by_kind_[kind][name];
-  if (kind == kChannelPattern && clients.empty()) pattern_bytes_ += name.size();
-  clients[client.id] = &client;
-  client.subscriber.bytes += BytesOfSubscription(name);
-  bytes_ += BytesOfSubscription(name);
+  if (subscriber.checked_user != client.auth->user()) subscriber.checked_adoption = 0;
+  subscriber.charged_user = ChargedUserOf(client);
+  auto* const added =
+      new (::operator new(sizeof(Subscription) + name.size())) Subscription{&client, name.size()};
+  std::ranges::copy(name, reinterpret_cast<char*>(added + 1));
+  if (!by_kind_[kind].contains(name)) ++distinct_names_[kind];
+  by_kind_[kind].insert(added);
+  subscriber.names[kind].insert(added);
+  subscriber.usage += UsageOfSubscription(name);
+  usage_.Add(subscriber.charged_user, UsageOfSubscription(name));
+  if (kind == kChannelPattern) AddPattern(subscriber, name);
   // If input fills the budget at the moment, the next change catches up.
-  static_cast<void>(memory_.Resize(bytes_));
+  static_cast<void>(memory_.Resize(usage_.total().bytes));
 }
 
-void Subscriptions::Remove(Client& client, ChannelKind kind, const std::string& name) {
-  // `name` may be the one in this entry.
-  const auto entry = client.subscriber.names[kind].extract(name);
-  if (entry.empty()) return;
-  const auto found = by_kind_[kind].find(entry.value());
-  const size_t bytes = BytesOfSubscription(found->first);
-  client.subscriber.bytes -= bytes;
-  bytes_ -= bytes;
-  static_cast<void>(memory_.Resize(bytes_));
-  found->second.erase(client.id);
-  if (!found->second.empty()) return;
-  if (kind == kChannelPattern) pattern_bytes_ -= found->first.size();
-  by_kind_[kind].erase(found);
+void Subscriptions::Remove(Client& client, ChannelKind kind, std::string_view name) {
+  Subscriber& subscriber = client.subscriber;
+  const auto found = subscriber.names[kind].find(name);
+  if (found == subscriber.names[kind].end()) return;
+  Subscription* const removed = *found;
+  subscriber.names[kind].erase(found);
+  by_kind_[kind].erase(removed);
+  if (!by_kind_[kind].contains(name)) --distinct_names_[kind];
+  subscriber.usage -= UsageOfSubscription(name);
+  usage_.Remove(subscriber.charged_user, UsageOfSubscription(name));
+  if (kind == kChannelPattern) RemovePattern(subscriber, name);
+  static_cast<void>(memory_.Resize(usage_.total().bytes));
+  // This comes last, because `name` may lie in the record.
+  ::operator delete(removed);
 }
 
 void Subscriptions::RemoveAll(Client& client) {
   for (const ChannelKind kind : kChannelKinds) {
-    const std::set<std::string>& names = client.subscriber.names[kind];
-    while (!names.empty()) Remove(client, kind, *names.begin());
+    const SubscriptionSet& own = client.subscriber.names[kind];
+    while (!own.empty()) Remove(client, kind, (*own.rbegin())->name());
   }
 }
 
+bool Subscriptions::HasComplexPattern(const std::string& user, std::string_view pattern) const {
+  const auto group = complex_patterns_.find(LiteralPrefixOf(pattern));
+  if (group == complex_patterns_.end()) return false;
+  const auto found = group->second.find(pattern);
+  return found != group->second.end() && found->second.subscriptions.contains(user);
+}
+
+void Subscriptions::AddPattern(Subscriber& subscriber, std::string_view pattern) {
+  const std::string prefix(LiteralPrefixOf(pattern));
+  ++patterns_by_prefix_size_[prefix.size()];
+  if (!IsComplex(pattern)) return;
+  subscriber.usage += UsageOfComplex(pattern);
+  const auto entry = complex_patterns_[prefix].try_emplace(std::string(pattern), pattern).first;
+  if (++entry->second.subscriptions[subscriber.charged_user] == 1)
+    usage_.Add(subscriber.charged_user, UsageOfComplex(pattern));
+}
+
+void Subscriptions::RemovePattern(Subscriber& subscriber, std::string_view pattern) {
+  const std::string_view prefix = LiteralPrefixOf(pattern);
+  if (--patterns_by_prefix_size_[prefix.size()] == 0) patterns_by_prefix_size_.erase(prefix.size());
+  if (!IsComplex(pattern)) return;
+  subscriber.usage -= UsageOfComplex(pattern);
+  const auto group = complex_patterns_.find(prefix);
+  const auto entry = group->second.find(pattern);
+  ByText<size_t>& subscriptions = entry->second.subscriptions;
+  if (--subscriptions[subscriber.charged_user] > 0) return;
+  usage_.Remove(subscriber.charged_user, UsageOfComplex(pattern));
+  subscriptions.erase(subscriber.charged_user);
+  if (subscriptions.empty()) group->second.erase(entry);
+  if (group->second.empty()) complex_patterns_.erase(group);
+}
+
+std::optional<std::vector<std::string>> Subscriptions::List(ChannelKind kind,
+                                                            std::string_view pattern) const {
+  const std::string_view prefix = LiteralPrefixOf(pattern);
+  const Glob glob(pattern);
+  std::vector<std::string> names;
+  std::optional<std::string_view> last;
+  size_t bytes = 0;
+  size_t steps = 0;
+  for (auto at = by_kind_[kind].lower_bound(prefix); at != by_kind_[kind].end(); ++at) {
+    const std::string_view name = (*at)->name();
+    if (!name.starts_with(prefix)) break;
+    if (std::exchange(last, name) == name) continue;
+    steps += name.size() * glob.steps_per_byte();
+    if (glob.Matches(name)) bytes += sizeof(std::string) + names.emplace_back(name).size();
+    if (bytes > kv::redis::kReplyBytesMax || steps > kListStepsMax) return std::nullopt;
+  }
+  return names;
+}
+
 std::vector<Subscriptions::Match> Subscriptions::Matches(ChannelKind kind,
-                                                         const std::string& channel) const {
+                                                         std::string_view channel) const {
   std::vector<Match> matches;
-  const auto add = [&matches](ChannelKind its_kind, const ByName::value_type& entry) {
-    matches.push_back({its_kind, entry.first, {}});
-    for (const auto& [id, client] : entry.second) matches.back().clients.push_back(client);
+  const auto add = [&](ChannelKind its_kind, std::string_view name) {
+    std::vector<Client*> clients;
+    const SubscriptionSet& all = by_kind_[its_kind];
+    for (auto at = all.lower_bound(name); at != all.end() && (*at)->name() == name; ++at)
+      clients.push_back((*at)->client);
+    if (!clients.empty()) matches.push_back({its_kind, std::string(name), std::move(clients)});
   };
-  if (const auto found = Of(kind).find(channel); found != Of(kind).end()) add(kind, *found);
-  if (kind == kShardChannel) return matches;
-  for (const auto& entry : Of(kChannelPattern)) {
-    if (kv::redis::MatchesGlob(entry.first, channel)) add(kChannelPattern, entry);
+  add(kind, channel);
+  if (kind == kShardChannel || patterns_by_prefix_size_.empty()) return matches;
+  // No literal prefix has a special character, although a channel may.
+  const size_t longest = LiteralPrefixOf(channel).size();
+  if (longest == channel.size()) add(kChannelPattern, channel);
+  for (const auto& [size, count] : patterns_by_prefix_size_) {
+    if (size > longest) break;
+    const std::string_view prefix = channel.substr(0, size);
+    add(kChannelPattern, std::string(prefix) + '*');
+    const auto group = complex_patterns_.find(prefix);
+    if (group == complex_patterns_.end()) continue;
+    for (const auto& [name, pattern] : group->second) {
+      if (pattern.glob.Matches(channel)) add(kChannelPattern, name);
+    }
   }
   return matches;
 }
 
-size_t Subscriptions::CountReceivers(ChannelKind kind, const std::string& channel) const {
+size_t Subscriptions::CountReceivers(ChannelKind kind, std::string_view channel) const {
   size_t count = 0;
   for (const Match& match : Matches(kind, channel)) count += match.clients.size();
   return count;
 }
 
-size_t Subscriptions::Deliver(ChannelKind kind, const std::string& channel,
+size_t Subscriptions::Deliver(ChannelKind kind, std::string_view channel,
                               std::string_view message) {
   size_t count = 0;
   for (const Match& match : Matches(kind, channel)) {
     Reply push;
     for (Client* const client : match.clients) {
-      if (!MayReceiveNow(*client)) continue;
+      if (!MayReceive(*client)) continue;
       if (push.empty()) {
         push = match.kind == kChannelPattern
                    ? ArrayHead(4) + Bulk("pmessage") + Bulk(match.name)
@@ -172,15 +276,15 @@ size_t Subscriptions::Deliver(ChannelKind kind, const std::string& channel,
   return count;
 }
 
-void Subscriptions::Disconnect(ChannelKind kind, const std::string& channel, std::string_view why) {
+void Subscriptions::Disconnect(ChannelKind kind, std::string_view channel, std::string_view why) {
   for (const Match& match : Matches(kind, channel)) {
     for (Client* const client : match.clients) client->subscriber.disconnect(why);
   }
 }
 
 void Subscriptions::DisconnectAll(std::string_view why) {
-  for (ByName& names : by_kind_) {
-    while (!names.empty()) names.begin()->second.begin()->second->subscriber.disconnect(why);
+  for (const SubscriptionSet& all : by_kind_) {
+    while (!all.empty()) (*all.begin())->client->subscriber.disconnect(why);
   }
 }
 

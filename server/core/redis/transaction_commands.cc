@@ -143,6 +143,8 @@ Reply Enqueue(Client& client, const Lookup& found, Words words) {
       refusal = ToReply(error);
   } else if (found.on_node->answer == nullptr) {
     refusal = Error("ERR Command not allowed inside a transaction");
+  } else if (IsReport(*found.on_node) && ++transaction.reports > kReportsInMultiMax) {
+    refusal = kTooManyReports;
   }
   transaction.has_error |= refusal.has_value();
   if (!transaction.has_error) {

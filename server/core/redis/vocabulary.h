@@ -4,6 +4,7 @@
 
 #include "kv/redis/arguments.h"
 #include "kv/redis/commands.h"
+#include "kv/redis/glob.h"
 #include "kv/redis/reply.h"
 
 namespace flotilla::server::redis {
@@ -13,6 +14,7 @@ using kv::redis::Bulk;
 using kv::redis::Call;
 using kv::redis::Count;
 using kv::redis::Error;
+using kv::redis::Glob;
 using kv::redis::Integer;
 using kv::redis::Is;
 using kv::redis::IsError;

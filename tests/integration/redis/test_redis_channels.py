@@ -2,8 +2,11 @@
 
 import pathlib
 import random
+import threading
+import time
 from collections.abc import Callable
 
+import pytest
 import redis
 
 from chaos.clusters.grpc_cluster import GrpcCluster
@@ -100,15 +103,50 @@ def test_subscribers_and_subscriptions_take_bounded_memory(wires: list[Wire]) ->
     assert b"-ERR" not in wires[0].input.read()
 
     assert b"at most 1024 bytes" in wire("subscribe", "fits", "x" * 1025)
-    assert b"256 KiB" in wire("psubscribe", *(f"{n:01000}" for n in range(300)))
-    assert b"request.max-input-size" in wire("subscribe", *range(200_000))
+    assert b"9000 patterns" in wire("psubscribe", *(f"*{n:01000}" for n in range(600)))
     assert wire("ping") == b"+PONG\r\n"
 
 
-def test_only_the_crash_of_a_publishing_node_disconnects(make_cluster: MakeCluster) -> None:
+def test_one_connection_holds_a_quarter_of_a_million_subscriptions(
+        make_cluster: MakeCluster) -> None:
+    cluster = make_cluster(1, ["--memory=384MiB"])
+    port, = add_redis_ports(cluster)
+    cluster.start()
+    wire = Wire(port)
+    for first in range(0, 280_000, 10_000):
+        names = [f"shop/session/{n:08}/*" for n in range(first, first + 10_000)]
+        assert wire("psubscribe", *names).startswith(b"*3"), first
+        for _ in names[1:]:
+            wire.read()
+    assert Wire(port)("publish", "shop/session/00123456/cart", "m") == ONE
+    assert wire.read().startswith(b"*4\r\n$8\r\npmessage")
+    assert b"request.max-input-size" in wire("subscribe", *range(100_000))
+    assert wire("ping") == encode("pong", "")
+
+
+def test_costly_patterns_and_long_transactions_hold_up_no_node(wires: list[Wire]) -> None:
+    patterns = [f"*{'a' * 500}?{n}*" for n in range(490)]
+    assert len(unread(wires[1], ["psubscribe", *patterns])) == len(patterns)
+    burst = threading.Thread(target=wires[0].transaction, args=[["publish", "a" * 1024, 1]] * 300)
+    burst.start()
+    other = Wire(wires[1].socket.getpeername()[1])
+    while burst.is_alive():
+        began = time.monotonic()
+        assert other("ping") == b"+PONG\r\n"
+        assert time.monotonic() - began < 1
+    unread(wires[1], ["reset"])
+
+
+@pytest.mark.parametrize("keeps", [True, False])
+def test_a_setting_decides_whether_the_crash_of_a_publishing_node_disconnects(
+        make_cluster: MakeCluster, program: pathlib.Path, tmp_path: pathlib.Path,
+        keeps: bool) -> None:
     cluster = make_cluster()
     ports = add_redis_ports(cluster)
     publishing, _, idle = cluster.start().nodes
+    if not keeps:
+        Shell(program, publishing, tmp_path).run(
+            "flotilla cluster settings --keep-subscribers false")
 
     def connect_publisher() -> Wire:
         cluster.wait_until_ready()
@@ -126,7 +164,11 @@ def test_only_the_crash_of_a_publishing_node_disconnects(make_cluster: MakeClust
         assert publisher("publish", "c", number) == ONE
     assert unread(subscriber) == [encode("message", "c", number) for number in range(500)]
     publishing.kill()
-    assert subscriber.read() == b""
+    if keeps:
+        idle.start()
+        publishing.start()
+        assert connect_publisher()("publish", "c", "again") == ONE
+    assert subscriber.read() == (encode("message", "c", "again") if keeps else b"")
 
 
 def test_channels_have_the_permissions_and_the_rate_of_their_user(
