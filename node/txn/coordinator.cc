@@ -120,19 +120,22 @@ void Coordinator::OnBegun(std::unique_ptr<Call> call, WriteReply reply) {
   FLOTILLA_CHECK(id.home == reply.result.slot_range->first && !preparing_.contains(id));
   const kv::TxnBody& body = call->body;
   const MonoTime deadline = call->write.request.context.deadline;
-  Attempt attempt{.call = std::move(call),
-                  .tally = kv::TxnTally(body, context_.applied.limits),
-                  .give_up_at = std::min(deadline, context_.Now() + kVotingLimit),
-                  .unvoted = body.Slots(),
-                  .maybe_locked = {*reply.result.slot_range}};
+  const Duration extra_time = kv::ExtraTimeForTxn(View(call->write.request.command).size());
+  Attempt attempt{
+      .call = std::move(call),
+      .tally = kv::TxnTally(body, context_.applied.limits),
+      .extra_time = extra_time,
+      .give_up_at =
+          std::min(deadline, context_.Now() + std::min(kVotingLimit + extra_time, kLongestVoting)),
+      .unvoted = body.Slots(),
+      .maybe_locked = {*reply.result.slot_range}};
   RemoveSlots(attempt.unvoted, *reply.result.slot_range);
   attempt.tally.Add(std::move(reply.result));
   const int64_t shards = std::ssize(context_.router.DivideByShard(attempt.unvoted));
   attempt.is_in_order = attempt.call->is_retry || shards == 1;
   const MonoTime now = context_.Now();
   const Duration needed = (attempt.is_in_order ? shards : 1) * finisher_.times().LockLimit(now);
-  const Duration least =
-      kVotingLimit + kv::ExtraTimeForTxn(View(attempt.call->write.request.command).size());
+  const Duration least = kVotingLimit + attempt.extra_time;
   attempt.voting_ends_at =
       std::min(deadline, now + std::min(std::max(needed, least), kLongestVoting));
   Prepare(id, preparing_.emplace(id, std::move(attempt)).first->second);
@@ -141,15 +144,26 @@ void Coordinator::OnBegun(std::unique_ptr<Call> call, WriteReply reply) {
 // A shard that has split votes for its first slots only, and the next round asks for the rest.
 void Coordinator::Prepare(const kv::TxnId& id, Attempt& attempt) {
   std::vector<sharding::SlotRange> shards = context_.router.DivideByShard(attempt.unvoted);
-  Duration wait = kShortLockWait;
+  // If a large transaction is part of a deadlock, a small one loses less by giving way.
+  Duration wait = kShortLockWait + attempt.extra_time / 8;
   FLOTILLA_CHECK(attempt.awaited == 0 && !shards.empty());
   if (attempt.is_in_order) {
     shards.resize(1);
     wait = std::max(wait, attempt.give_up_at - kTimeToVote - context_.Now());
   }
   attempt.awaited = shards.size();
-  for (const sharding::SlotRange& shard : shards) {
-    // The last reply may end the attempt before its call returns.
+  SendPrepares(id, std::move(shards), wait);
+}
+
+// Picking a shard's part out of a large transaction takes a while, so other work runs in between.
+void Coordinator::SendPrepares(const kv::TxnId& id, std::vector<sharding::SlotRange> shards,
+                               Duration wait) {
+  // The last reply may end the attempt before its call returns.
+  while (!shards.empty() && preparing_.contains(id)) {
+    const Attempt& attempt = preparing_.at(id);
+    const bool pauses = attempt.extra_time > Duration::zero();
+    const sharding::SlotRange shard = shards.front();
+    shards.erase(shards.begin());
     context_.SendPrepare(
         kv::PrepareTxn{.id = id,
                        .slots = shard,
@@ -159,6 +173,9 @@ void Coordinator::Prepare(const kv::TxnId& id, Attempt& attempt) {
           OnVote(id, shard, std::move(reply));
         }),
         attempt.call->write.request);
+    if (!pauses) continue;
+    return context_.env.executor.Post(lifetime_.Guard(
+        [this, id, rest = std::move(shards), wait] { SendPrepares(id, rest, wait); }));
   }
 }
 

@@ -54,6 +54,7 @@ class Coordinator {
   struct Attempt {
     std::unique_ptr<Call> call;
     kv::TxnTally tally;
+    Duration extra_time{};  // for its size
     MonoTime give_up_at;
     // The deadline of every prepare, by which each shard knows when the voting is over.
     MonoTime voting_ends_at{};
@@ -67,6 +68,7 @@ class Coordinator {
   void Begin(std::unique_ptr<Call> call);
   void OnBegun(std::unique_ptr<Call> call, WriteReply reply);
   void Prepare(const kv::TxnId& id, Attempt& attempt);
+  void SendPrepares(const kv::TxnId& id, std::vector<sharding::SlotRange> shards, Duration wait);
   void OnVote(const kv::TxnId& id, const sharding::SlotRange& asked, WriteReply reply);
   void Decide(const kv::TxnId& id, Attempt attempt);
   void OnDecided(std::unique_ptr<Call> call, kv::CommandResult answer, WriteReply reply);
