@@ -250,6 +250,7 @@ class Evaluation::Run final : private kv::redis::CopySource {
   // Fetches what the next rounds of a loop will probably use in place of these keys.
   void ReadKeysAhead(const std::vector<KeyToCopy>& missed) {
     const auto read = [this](const Words& words) {
+      name_guesser_.OnCommand(words);
       return kv::redis::FindCommand(words[0])->run({words, copies_, /*resp3=*/false});
     };
     const size_t most = 1 + kGuessedKeysMemory * copies_.entries().size() / copies_.memory();
