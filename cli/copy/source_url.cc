@@ -1,6 +1,7 @@
 #include "cli/copy/source_url.h"
 
 #include <algorithm>
+#include <functional>
 #include <iterator>
 #include <sstream>
 #include <utility>
@@ -50,14 +51,24 @@ absl::Status NoHosts() {
       "the URL needs HOST or HOST:PORT, or several with commas, and takes no options");
 }
 
+// Returns the position of the percent sign in "[fe80::1%eth0]", or 0.
+size_t FindZone(const std::string& host) {
+  const size_t end = host.find_first_not_of("[ 0123456789abcdefABCDEF:.");
+  return host.find('[') < end && end < host.size() && host[end] == '%' ? end : 0;
+}
+
 absl::StatusOr<std::vector<std::string>> ParseHosts(std::string_view text, const char* port) {
   // Other clients take options here, as in "host,password=secret", and hosts appear in messages.
   const auto is_plain = [](char c) {
-    return absl::ascii_isalnum(c) || std::string_view(".-_:[], ").find(c) != std::string_view::npos;
+    return absl::ascii_isalnum(c) || std::string_view(".-_:[] ").find(c) != std::string_view::npos;
   };
-  if (!std::ranges::all_of(text, is_plain)) return NoHosts();
   std::vector<std::string> hosts = absl::StrSplit(AbslView(text), ',');
   for (std::string& host : hosts) {
+    const size_t zone = FindZone(host);
+    if (std::ranges::count_if(host, std::not_fn(is_plain)) != (zone == 0 ? 0 : 1)) return NoHosts();
+    // RFC 6874 escapes the sign, but people also paste what `ip` prints. "%25]" is interface 25.
+    if (zone != 0 && host.compare(zone, 3, "%25") == 0 && host[zone + 3] != ']')
+      host.erase(zone + 1, 2);
     if (host.ends_with(']') || host.find(':') == std::string::npos) host += port;
   }
   auto endpoints = client::ParseEndpoints(absl::StrJoin(hosts, ","));

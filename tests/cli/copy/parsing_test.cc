@@ -18,13 +18,21 @@ TEST(ParseSourceUrl, AddsPortsAndSeparatesTheLogin) {
   EXPECT_EQ(url.credentials.password, "p@s/s:%");
 }
 
+TEST(ParseSourceUrl, TakesTheZoneOfAnIPv6Address) {
+  EXPECT_EQ(ParseSourceUrl("etcd://[fe80::1%eth0],[fe80::2%25eth0.7]:7,[fe80::3%25]", {})
+                .value_or(SourceUrl())
+                .name,
+            "etcd://[fe80::1%eth0]:2379,[fe80::2%eth0.7]:7,[fe80::3%25]:2379");
+}
+
 TEST(ParseSourceUrl, RefusesMistakesWithoutQuotingThem) {
   for (const char* text :
        {"secret", "http://u:secret@a", "redis://u:secret", "redis://", "etcd://a/0",
         "redis://a/0?password=secret", "rediss://:secret@a", "etcd://:secret@a",
         "redis://a:1,password=secret", "redis://a?password=x@secret", "redis://a:1,Pass=x@secret",
         "redis://u%3Asecret%40a", "redis://a#secret", "flotilla://secret@a",
-        "flotilla://u%3Asecret@a"}) {
+        "flotilla://u%3Asecret@a", "redis://[u:secret%40a]", "redis://[::1%3Asecret%40a]",
+        "redis://[::1%eth0]secret%40a"}) {
     const absl::Status status = ParseSourceUrl(text, {}).status();
     EXPECT_TRUE(absl::IsInvalidArgument(status)) << text;
     EXPECT_FALSE(absl::StrContains(status.message(), "secret")) << text;
