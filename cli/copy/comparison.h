@@ -23,7 +23,7 @@ class Comparison {
 
   // `excluded` outlives the comparison. Unless it has found a difference, it lists no keys after
   // `deadline`.
-  Comparison(const Sides& sides, const Prefixes& excluded, MonoTime deadline = MonoTime::max());
+  Comparison(const Sides& sides, const Prefixes& excluded, MonoTime deadline);
 
   // Does a bounded amount of work, and may be repeated after an error. Precondition: all changes
   // that OnChanges has seen are applied.

@@ -106,7 +106,7 @@ absl::Status Copier::Follow() {
   const MonoTime now = sides_.clock.Now();
   if (state_.phase == Phase::kScanned) {
     if (!comparison_.has_value() && compared_at_ < verify_at_)
-      comparison_.emplace(sides_, options_.excluded, now + kLastComparisonTime);
+      BeginComparison(now + kLastComparisonTime);
     if (!comparison_.has_value() || comparison_->awaits_changes()) return Poll();
   }
   if (!scanning_since_.has_value()) scanning_since_ = now;
@@ -183,10 +183,10 @@ void Copier::MarkComplete(MonoTime time) {
 }
 
 // Without reports of changes, every scan is a comparison.
-void Copier::BeginComparison() {
+void Copier::BeginComparison(MonoTime deadline) {
   if (state_.phase != Phase::kScanned || !sides_.source.reports_changes()) return;
   if (!comparison_.has_value()) complete_before_comparison_ms_ = state_.complete_unix_ms;
-  comparison_.emplace(sides_, options_.excluded);
+  comparison_.emplace(sides_, options_.excluded, deadline);
 }
 
 absl::Status Copier::Compare() {

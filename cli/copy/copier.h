@@ -109,7 +109,7 @@ class Copier {
   absl::Status Poll();
   absl::Status ApplyChanges();
   void MarkComplete(MonoTime time);
-  void BeginComparison();
+  void BeginComparison(MonoTime deadline = MonoTime::max());
   absl::Status Compare();
   absl::Status Refuse(const std::string& why);
   absl::Status RepeatScan();

@@ -162,6 +162,15 @@ TEST_F(CopierTest, KeepsWhatTheSourceHasLostWithoutAReport) {
   }
 }
 
+TEST_F(CopierTest, ARefusalInTheLastComparisonKeepsTheTimeBeforeIt) {
+  Copier copier = Start(CopyTenKeys());
+  ASSERT_EQ(CatchUp(copier), absl::OkStatus());
+  const int64_t before = copier.complete_unix_ms();
+  source.rows["0"].value = "older";
+  EXPECT_TRUE(absl::IsFailedPrecondition(CatchUp(copier)));
+  EXPECT_EQ(copier.complete_unix_ms(), before);
+}
+
 TEST_F(CopierTest, KeepsALostKeyWhoseTtlIsLong) {
   Copier copier = Start(CopyTenKeys());
   target.Set("session", {.kind = Item::Kind::kString, .expiry = ExpiryAfter(clock, 600'000)});
