@@ -16,6 +16,7 @@ namespace flotilla::cli::copy {
 namespace {
 
 constexpr Millis kSaveInterval{250};
+constexpr Millis kWaitForSpace{10'000};
 
 absl::Status RefuseTarget(const std::string& why, const std::string& hint) {
   return backup::WithHint(absl::FailedPreconditionError(why), hint);
@@ -107,6 +108,16 @@ absl::StatusOr<std::string> Follower::FirstKey(KvClient& data) const {
 }
 
 absl::Status Follower::Step(Copier& copier) {
+  absl::Status status = StepUnderLock(copier);
+  if (!copier.has_refused() || !IsTargetFull(status)) return status;
+  // A copier that has refused deletes nothing, so only somebody else can make room.
+  gives_up_at_ = std::min(gives_up_at_, clock_.Now() + kWaitForSpace);
+  if (clock_.Now() < gives_up_at_) return status;
+  options_.on_note("the target is too full to store this refusal, so a restart may not repeat it");
+  return copier.Step();
+}
+
+absl::Status Follower::StepUnderLock(Copier& copier) {
   if (time_left() <= Millis(0)) {
     FLOTILLA_RETURN_IF_ERROR(LoadOwn().status());
     return is_finished_ ? absl::OkStatus() : Lock();

@@ -51,6 +51,7 @@ class Follower {
   bool is_finished() const { return is_finished_; }
 
  private:
+  absl::Status StepUnderLock(Copier& copier);
   absl::Status Lock();
   absl::Status CheckResumes(const CopyState& state) const;
   // Returns "" if the target has none of the copy's keys.
@@ -72,6 +73,7 @@ class Follower {
   std::string error_;                 // stays until the copy has advanced
   uint64_t request_ = 0;              // the token of the request to finish, if there is one
   MonoTime request_seen_at_;
+  MonoTime gives_up_at_ = MonoTime::max();  // on storing a refusal in a full target
   bool is_established_ = false;
   bool is_finished_ = false;
 };

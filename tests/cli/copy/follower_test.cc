@@ -18,8 +18,19 @@ class FollowerTest : public ::testing::Test, protected FakeSides {
     ASSERT_EQ(Steps(follower_, copier_), absl::OkStatus());
   }
   Follower Make(const std::string& prefix) {
+    // The next call after this one saves the state.
+    const auto read_id = [this] {
+      if (is_full_) cluster_.FailNext({StatusCode::kResourceExhausted, "full", reason::kDiskFull});
+      return 1;
+    };
     return Follower(cluster_, clock,
-                    {.prefix = prefix, .on_note = [](auto) {}, .read_target_id = [] { return 1; }});
+                    {.prefix = prefix, .on_note = [](auto) {}, .read_target_id = read_id});
+  }
+  void RefuseOnAFullTarget() {
+    target.SetValue("foreign", "v");
+    ASSERT_TRUE(absl::IsFailedPrecondition(CatchUp(copier_)));
+    is_full_ = true;
+    ASSERT_TRUE(IsTargetFull(follower_.Step(copier_)));
   }
   static absl::Status Steps(Follower& follower, Copier& copier) {
     for (int i = 0; i < 100 && !follower.is_finished(); ++i)
@@ -28,6 +39,7 @@ class FollowerTest : public ::testing::Test, protected FakeSides {
   }
 
   testing::FakeKvClient cluster_;
+  bool is_full_ = false;
   const StateKeys keys_{"app/"};
   Follower follower_ = Make("app/");
   Copier copier_ = Start();
@@ -129,6 +141,21 @@ TEST_F(FollowerTest, StoresARefusalBeforeItStops) {
   const CopyState state = LoadCopy(cluster_, keys_)->state.value();
   EXPECT_FALSE(state.is_finished);
   EXPECT_NE(state.checkpoint.refusal, "");
+}
+
+TEST_F(FollowerTest, StoresARefusalOnceTheTargetHasSpace) {
+  ASSERT_NO_FATAL_FAILURE(RefuseOnAFullTarget());
+  is_full_ = false;
+  EXPECT_TRUE(absl::IsFailedPrecondition(follower_.Step(copier_)));
+  EXPECT_NE(LoadCopy(cluster_, keys_)->state->checkpoint.refusal, "");
+}
+
+TEST_F(FollowerTest, EndsWithItsRefusalIfTheTargetStaysFull) {
+  ASSERT_NO_FATAL_FAILURE(RefuseOnAFullTarget());
+  clock.Advance(std::chrono::minutes(1));
+  const absl::Status status = follower_.Step(copier_);
+  EXPECT_TRUE(absl::IsFailedPrecondition(status)) << status;
+  EXPECT_EQ(status, copier_.Step());
 }
 
 TEST_F(FollowerTest, IgnoresAWithdrawnRequest) {
