@@ -327,12 +327,13 @@ absl::Status Copier::Advance(Batch& batch, Millis tolerance, bool is_scan) {
     const std::string& key = batch.keys[batch.done++];
     if (result.action == KeyResult::Action::kWritten && no_space_.ok()) ++totals_.written;
     if (result.action == KeyResult::Action::kDeleted) ++totals_.deleted;
-    UpdateSkipped(key, result.skipped, is_scan);
+    if (is_scan || options_.follow) UpdateSkipped(key, result.skipped, is_scan);
     if (result.difference.empty()) continue;
     if (options_.allowed.create || unconfirmed_bytes_ > kPageBytes) {
-      ReportDifference(key, result.difference);
+      ++totals_.different;
+      options_.on_key("different", key, result.difference);
     } else {
-      unconfirmed_.push_back(key);
+      unconfirmed_.insert(key);
       unconfirmed_bytes_ += sizeof(std::string) + key.size();
     }
   }
@@ -345,29 +346,15 @@ void Copier::UpdateSkipped(const std::string& key, const std::string& why, bool 
 }
 
 absl::Status Copier::Recheck(bool is_last) {
-  ReasonsByKey differences;
-  for (Keys rest = unconfirmed_; !rest.empty();) {
-    FLOTILLA_ASSIGN_OR_RETURN(const SyncedKeys synced, sync_.Run(rest, kReportTolerance));
-    const std::vector<KeyResult>& results = synced.results;
-    for (size_t i = 0; i < results.size(); ++i) {
-      if (!results[i].difference.empty()) differences[rest[i]] = results[i].difference;
-    }
-    rest = rest.subspan(results.size());
+  if (!page_.has_value()) {
+    page_ = Batch{.keys = {unconfirmed_.begin(), unconfirmed_.end()}};
+    unconfirmed_.clear();
+    unconfirmed_bytes_ = is_last ? SIZE_MAX : 0;
   }
-  unconfirmed_.clear();
-  for (const auto& [key, why] : differences) {
-    if (is_last) {
-      ReportDifference(key, why);
-    } else {
-      unconfirmed_.push_back(key);
-    }
-  }
+  while (page_->done < page_->keys.size())
+    FLOTILLA_RETURN_IF_ERROR(Advance(*page_, kReportTolerance, /*is_scan=*/false));
+  page_.reset();
   return absl::OkStatus();
-}
-
-void Copier::ReportDifference(const std::string& key, const std::string& why) {
-  ++totals_.different;
-  options_.on_key("different", key, why);
 }
 
 }  // namespace flotilla::cli::copy

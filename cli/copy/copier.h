@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <functional>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -121,7 +122,6 @@ class Copier {
   void Enter(Phase phase);
   absl::Status Advance(Batch& batch, Millis tolerance, bool is_scan);
   void UpdateSkipped(const std::string& key, const std::string& why, bool is_scan);
-  void ReportDifference(const std::string& key, const std::string& why);
 
   const Sides sides_;
   const CopierOptions options_;
@@ -150,8 +150,8 @@ class Copier {
   // What the current scan of the target has seen.
   uint64_t target_keys_ = 0;
   uint64_t absent_keys_ = 0;
-  std::vector<std::string> unconfirmed_;
-  size_t unconfirmed_bytes_ = 0;
+  std::set<std::string> unconfirmed_;
+  size_t unconfirmed_bytes_ = 0;  // beyond a page, differences are reported at once
 };
 
 }  // namespace flotilla::cli::copy
