@@ -22,6 +22,11 @@ absl::StatusOr<ClusterNodes> ClusterNodes::OfTarget(const Context& context) {
   return ClusterNodes(*std::move(endpoints), *std::move(login), std::chrono::seconds(4));
 }
 
+absl::StatusOr<uint64_t> ClusterNodes::ReadTargetId(const Context& context) {
+  absl::StatusOr<ClusterNodes> nodes = OfTarget(context);
+  return nodes.ok() ? nodes->ReadId() : nodes.status();
+}
+
 absl::StatusOr<uint64_t> ClusterNodes::ReadId() {
   absl::StatusOr<uint64_t> id;
   for (size_t tried = 0; tried < known_.size() && !(id = ReadFromOne()).ok(); ++tried) {

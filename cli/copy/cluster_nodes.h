@@ -20,6 +20,7 @@ class ClusterNodes {
  public:
   ClusterNodes(std::vector<std::string> endpoints, client::Login login, Millis timeout);
   static absl::StatusOr<ClusterNodes> OfTarget(const Context& context);
+  static absl::StatusOr<uint64_t> ReadTargetId(const Context& context);
 
   // Asks any node, on a connection that it keeps.
   absl::StatusOr<uint64_t> ReadId();

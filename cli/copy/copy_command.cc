@@ -57,10 +57,7 @@ absl::StatusOr<std::unique_ptr<Source>> MakeSource(Context& context, SourceOptio
   if (options.url.kind == SourceUrl::Kind::kEtcd) return MakeEtcdSource(std::move(options), clock);
   if (options.url.kind == SourceUrl::Kind::kRedis)
     return MakeRedisSource(std::move(options), clock);
-  const StatusOr<ClusterStatus> target = context.DescribeCluster();
-  if (!target.ok()) return ClusterError(target.status());
-  uint64_t target_id = 0;
-  for (const NodeStatus& node : target->nodes) target_id = std::max(target_id, node.cluster_id);
+  FLOTILLA_ASSIGN_OR_RETURN(const uint64_t target_id, ClusterNodes::ReadTargetId(context));
   return MakeFlotillaSource(std::move(options), target_id, clock);
 }
 

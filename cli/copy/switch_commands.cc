@@ -97,28 +97,22 @@ absl::Status StopCopier(Context& context, KvClient& target, const StateKeys& key
   return absl::CancelledError("the wait was interrupted");
 }
 
-// A cluster that was recovered since the copier's latest update may have lost keys.
-void CheckTargetOf(Context& context, CopyState& state) {
-  if (state.checkpoint.target_id == 0) return;
-  absl::StatusOr<ClusterNodes> nodes = ClusterNodes::OfTarget(context);
-  const absl::StatusOr<uint64_t> id = nodes.ok() ? nodes->ReadId() : nodes.status();
-  if (!id.ok() || *id == state.checkpoint.target_id) return;
-  state.checkpoint.complete_unix_ms = 0;
-  context.environment().err
-      << "note:  the target was recovered or restored since the copy, and may lack any key\n";
-}
-
 absl::Status ForceFinish(Context& context, KvClient& target, const StateKeys& keys) {
   FLOTILLA_RETURN_IF_ERROR(ClusterError(target.Delete(keys.unfinished).status()));
   context.environment().err << "note:  the source's writes after complete_until may be missing\n";
   return absl::OkStatus();
 }
 
-void PrintState(Context& context, Printer& printer, const ListedCopy& copy) {
-  CopyState state = copy.state;
-  CheckTargetOf(context, state);
+// `target_id` is 0 if it is unknown.
+void PrintState(Context& context, Printer& printer, const ListedCopy& copy, uint64_t target_id) {
+  const CopyState& state = copy.state;
   const Checkpoint& checkpoint = state.checkpoint;
-  const int64_t time = checkpoint.complete_unix_ms;
+  std::ostream& err = context.environment().err;
+  int64_t time = checkpoint.complete_unix_ms;
+  if (target_id != 0 && checkpoint.target_id != 0 && target_id != checkpoint.target_id) {
+    err << "note:  the target was recovered or restored since the copy, and may lack any key\n";
+    time = 0;
+  }
   std::string activity(ActivityOf(checkpoint.phase, time, checkpoint.is_comparing));
   if (!copy.is_running) activity = "stopped";
   if (state.is_finished) activity = "finished";
@@ -135,7 +129,6 @@ void PrintState(Context& context, Printer& printer, const ListedCopy& copy) {
                  {"skipped", TotalOf(state.skipped)},
                  {"database", uint64_t{copy.scope.database}},
                  {"prefix", copy.scope.prefix}});
-  std::ostream& err = context.environment().err;
   if (time == 0 && checkpoint.phase == Phase::kScanned) {
     err << "note:  no comparison has found both sides equal yet\n";
   } else if (time == 0) {
@@ -149,6 +142,12 @@ void PrintState(Context& context, Printer& printer, const ListedCopy& copy) {
   if (!state.error.empty()) err << "note:  the copier's last error: " << state.error << "\n";
   if (!checkpoint.refusal.empty())
     err << "note:  the copier has refused to go on: " << checkpoint.refusal << "\n";
+}
+
+void PrintStates(Context& context, const std::vector<ListedCopy>& copies) {
+  const uint64_t target_id = ClusterNodes::ReadTargetId(context).value_or(0);
+  Printer printer = context.MakePrinter();
+  for (const ListedCopy& copy : copies) PrintState(context, printer, copy, target_id);
 }
 
 }  // namespace
@@ -168,8 +167,7 @@ absl::StatusOr<ExitCode> ShowCopyStatus(Context& context, KvClient& target,
                               LoadExisting(target, StateKeys(scope.prefix, scope.database)));
     copies.push_back({scope, *stored.state, stored.is_running});
   }
-  Printer printer = context.MakePrinter();
-  for (const ListedCopy& copy : copies) PrintState(context, printer, copy);
+  PrintStates(context, copies);
   return kExitOk;
 }
 
@@ -178,9 +176,8 @@ absl::StatusOr<ExitCode> FinishCopy(Context& context, KvClient& target,
   const CopyScope scope{arguments.database.value_or(0), arguments.prefix};
   const StateKeys keys(scope.prefix, scope.database);
   FLOTILLA_ASSIGN_OR_RETURN(StoredCopy stored, LoadExisting(target, keys));
-  Printer printer = context.MakePrinter();
   if (stored.state->is_finished && !arguments.force) {
-    PrintState(context, printer, {scope, *stored.state});
+    PrintStates(context, {{scope, *stored.state}});
     return backup::WithHint(
         absl::FailedPreconditionError(
             "the copy was finished earlier, and lacks the source's writes after complete_until"),
@@ -197,7 +194,7 @@ absl::StatusOr<ExitCode> FinishCopy(Context& context, KvClient& target,
       Annotate(StopCopier(context, target, keys), "the copy is finished, but its copier may write"),
       "stop the copier before you start the writers"));
   FLOTILLA_ASSIGN_OR_RETURN(stored, LoadExisting(target, keys));
-  PrintState(context, printer, {scope, *stored.state});
+  PrintStates(context, {{scope, *stored.state}});
   for (const ListedCopy& other : ListCopies(target).value_or(std::vector<ListedCopy>())) {
     if (other.scope.prefix != scope.prefix || other.state.is_finished) continue;
     context.environment().err
