@@ -23,9 +23,10 @@ namespace {
 using etcdserverpb::RangeRequest;
 using etcdserverpb::RangeResponse;
 
-// etcd's default limit on a transaction. It also bounds a response, which has no limit in bytes.
-constexpr size_t kEtcdReadKeys = 128;
-constexpr size_t kEtcdPageKeys = 10 * kEtcdReadKeys;
+// etcd's default limit on a transaction.
+constexpr size_t kEtcdTxnKeys = 128;
+// This bounds a response, which has no limit in bytes.
+constexpr size_t kEtcdPageKeys = 1250;
 // etcd counts all remaining keys for each page, so small pages would take quadratic time.
 constexpr size_t kEtcdListKeys = 20'000;
 
@@ -78,17 +79,10 @@ class EtcdSource final : public Source {
         etcd_(std::move(options)) {}
 
   absl::StatusOr<KeyPage> List(const std::string& cursor) override {
-    // etcd loads the values even though it sends only keys, so their size limits the page.
-    const size_t limit = std::clamp<size_t>(4 * kPageBytes / row_bytes_, 1, kEtcdListKeys);
-    absl::StatusOr<RangeResponse> listed = ListFrom(cursor.empty() ? range_.from : cursor, limit);
-    if (!listed.ok()) {
-      row_bytes_ = std::min(4 * row_bytes_, kPageBytes);
-      return listed.status();
-    }
-    KeyPage page;
-    for (auto& row : *listed->mutable_rows()) page.keys.push_back(std::move(*row.mutable_key()));
-    if (listed->more() && !page.keys.empty()) page.cursor = page.keys.back() + '\0';
-    return page;
+    return ListRange({cursor.empty() ? range_.from : cursor, range_.to});
+  }
+  absl::StatusOr<std::vector<std::string>> FindAbsent(Keys keys) override {
+    return FindUnlisted(keys, [this](const KeyRange& range) { return ListRange(range); });
   }
 
   // Several responses make one page, because the target writes large batches more cheaply.
@@ -109,7 +103,7 @@ class EtcdSource final : public Source {
     etcd_.EndWatch();
     barrier_.reset();
     latest_.Clear();
-    FLOTILLA_ASSIGN_OR_RETURN(const RangeResponse first, ListFrom(range_.from, 1));
+    FLOTILLA_ASSIGN_OR_RETURN(const RangeResponse first, ListFirst(range_, 1));
     Continuity continuity = Continuity::kMissed;
     position_ = EtcdPosition::Decode(position);
     if (!position.empty()) {
@@ -167,10 +161,24 @@ class EtcdSource final : public Source {
     return response;
   }
 
-  absl::StatusOr<RangeResponse> ListFrom(const std::string& key, size_t limit) {
+  absl::StatusOr<KeyPage> ListRange(const KeyRange& range) {
+    // etcd loads the values even though it sends only keys, so their size limits the page.
+    const size_t limit = std::clamp<size_t>(4 * kPageBytes / row_bytes_, 1, kEtcdListKeys);
+    absl::StatusOr<RangeResponse> listed = ListFirst(range, limit);
+    if (!listed.ok()) {
+      row_bytes_ = std::min(4 * row_bytes_, kPageBytes);
+      return listed.status();
+    }
+    KeyPage page;
+    for (auto& row : *listed->mutable_rows()) page.keys.push_back(std::move(*row.mutable_key()));
+    if (listed->more() && !page.keys.empty()) page.cursor = page.keys.back() + '\0';
+    return page;
+  }
+
+  absl::StatusOr<RangeResponse> ListFirst(const KeyRange& range, size_t limit) {
     RangeRequest request;
-    request.set_key(EtcdBound(key));
-    request.set_range_end(EtcdBound(range_.to));
+    request.set_key(EtcdBound(range.from));
+    request.set_range_end(EtcdBound(range.to));
     request.set_limit(static_cast<int64_t>(limit));
     request.set_keys_only(true);
     return Call<RangeResponse>(request);
@@ -189,9 +197,9 @@ class EtcdSource final : public Source {
     auto items = std::ranges::is_sorted(keys) ? ReadAsRange(keys, is_local) : ReadEach(keys);
     if (items.ok()) {
       size_t bytes = 0;
-      for (size_t i = 0; i < keys.size(); ++i) bytes += keys[i].size() + (*items)[i].ByteSize();
-      row_bytes_ = 1 + bytes / keys.size();
-      read_keys_ = backup::NextPageSize(read_keys_, read_keys_ * row_bytes_, kEtcdReadKeys);
+      for (size_t i = 0; i < items->size(); ++i) bytes += keys[i].size() + (*items)[i].ByteSize();
+      row_bytes_ = 1 + bytes / items->size();
+      read_keys_ = backup::NextPageSize(read_keys_, read_keys_ * row_bytes_, kEtcdPageKeys);
       return items;
     }
     // The cache of a proxy would give the same outdated answer again.
@@ -223,6 +231,7 @@ class EtcdSource final : public Source {
   }
 
   absl::StatusOr<std::vector<Item>> ReadEach(Keys keys) {
+    keys = keys.first(std::min(keys.size(), kEtcdTxnKeys));
     etcdserverpb::TxnRequest request;
     for (const std::string& key : keys) request.add_steps()->mutable_range()->set_key(key);
     FLOTILLA_ASSIGN_OR_RETURN(auto response, Call<etcdserverpb::TxnResponse>(request));

@@ -44,6 +44,9 @@ class FlotillaSource final : public Source {
                             const ElementVisitor& visit) override {
     return Confirm(store_->ReadElements(key, type, visit));
   }
+  absl::StatusOr<std::vector<std::string>> FindAbsent(Keys keys) override {
+    return Confirm(FindUnlisted(keys, std::bind_front(&FlotillaStore::ListRange, &*store_)));
+  }
 
   absl::StatusOr<Subscribed> Subscribe(const std::string& position) override {
     Unsubscribe();
@@ -200,6 +203,7 @@ class FlotillaSource final : public Source {
     });
     const StatusOr<KvClient*> connected = clients.Get(own_database());
     if (!connected.ok()) return AtSource(ClusterError(connected.status()));
+    store_.reset();  // it may still be reading from the former client
     clients_ = std::move(clients);
     client_ = *connected;
     store_.emplace(*client_, options_.prefix, clock_);

@@ -1,6 +1,7 @@
 #include "cli/copy/flotilla_store.h"
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 #include "base/status_macros.h"
@@ -12,7 +13,8 @@ namespace flotilla::cli::copy {
 
 namespace {
 
-constexpr size_t kFlotillaListKeys = 5000;
+// A round trip costs every shard a read index, however few keys it is for.
+constexpr size_t kFlotillaPageKeys = 5000;
 // The size of a collection is unknown until it arrives.
 constexpr size_t kCollectionsAtOnce = 256;
 
@@ -30,13 +32,24 @@ absl::Status ClusterError(const Status& status) {
 
 // The cursor is a key, which stays valid for longer than a page token.
 absl::StatusOr<KeyPage> FlotillaStore::List(const std::string& cursor) {
+  const auto list = [this](const std::string& from) {
+    return ListRange({std::max(from, range_.from), range_.to});
+  };
+  const bool is_next = next_page_.valid() && cursor == next_cursor_;
+  FLOTILLA_ASSIGN_OR_RETURN(KeyPage page, is_next ? next_page_.get() : list(cursor));
+  next_cursor_ = page.cursor;
+  next_page_ = {};
+  if (!page.cursor.empty()) next_page_ = std::async(std::launch::async, list, page.cursor);
+  return page;
+}
+
+absl::StatusOr<KeyPage> FlotillaStore::ListRange(const KeyRange& range) {
   KeyPage page;
   size_t bytes = 0;
-  const KeyRange rest{std::max(cursor, range_.from), range_.to};
-  for (auto& entry : client_.Scan(rest, {.keys_only = true, .limit = kFlotillaListKeys})) {
+  for (auto& entry : client_.Scan(range, {.keys_only = true, .limit = kFlotillaPageKeys})) {
     if (!entry.ok()) return ClusterError(entry.status());
     bytes += page.keys.emplace_back(std::move(entry->key)).size();
-    if (page.keys.size() < kFlotillaListKeys && bytes < kPageBytes) continue;
+    if (page.keys.size() < kFlotillaPageKeys && bytes < kPageBytes) continue;
     page.cursor = page.keys.back() + '\0';
     break;
   }
@@ -45,13 +58,25 @@ absl::StatusOr<KeyPage> FlotillaStore::List(const std::string& cursor) {
 
 absl::StatusOr<BatchGetResult> FlotillaStore::GetLeading(Keys keys) {
   keys = keys.first(std::min(keys.size(), read_keys_));
-  auto got = client_.BatchGet(std::vector<std::string>(keys.begin(), keys.end()));
-  if (got.ok()) return *std::move(got);
+  std::vector<Future<StatusOr<BatchGetResult>>> parts;
+  for (Keys rest = keys; !rest.empty();) {
+    const Keys part = rest.first(std::min(rest.size(), client::kMaxBatchGetKeys));
+    parts.push_back(client_.BatchGetAsync({part.begin(), part.end()}));
+    rest = rest.subspan(part.size());
+  }
+  BatchGetResult all;
+  Status failed;
+  for (auto& part : parts) {
+    StatusOr<BatchGetResult> got = part.get();
+    if (failed.ok()) failed = got.status();
+    if (failed.ok()) std::ranges::move(got->entries, std::back_inserter(all.entries));
+  }
+  if (failed.ok()) return all;
   read_keys_ = 1 + keys.size() / 8;
-  if (got.status().code() != StatusCode::kInvalidArgument) return ClusterError(got.status());
+  if (failed.code() != StatusCode::kInvalidArgument) return ClusterError(failed);
   // The values are too large for one response, or a key is too long to exist in this cluster.
   if (keys.size() > 1) return GetLeading(keys);
-  if (!got.status().message().starts_with("a key")) return ClusterError(got.status());
+  if (!failed.message().starts_with("a key")) return ClusterError(failed);
   return BatchGetResult{.entries = {std::nullopt}};
 }
 
@@ -88,8 +113,18 @@ absl::StatusOr<std::vector<Item>> FlotillaStore::Read(Keys keys) {
     break;
   }
   const size_t bytes_each = bytes / std::max<size_t>(items.size(), 1);
-  read_keys_ = backup::NextPageSize(read_keys_, read_keys_ * bytes_each, client::kMaxBatchGetKeys);
+  // The entries behind a cut are read again.
+  const size_t most = items.size() < got.entries.size() ? 2 * items.size() + 1 : SIZE_MAX;
+  read_keys_ =
+      backup::NextPageSize(read_keys_, read_keys_ * bytes_each, std::min(most, kFlotillaPageKeys));
   return items;
+}
+
+// A read takes two round trips, so only a thread keeps it going while the caller blocks elsewhere.
+backup::Pending<std::vector<Item>> FlotillaStore::StartRead(Keys keys) {
+  return [read = std::async(std::launch::async, &FlotillaStore::Read, this, keys)]() mutable {
+    return read.get();
+  };
 }
 
 backup::Pending<bool> FlotillaStore::AskDetails(const Entry& entry, Item& item) {

@@ -3,6 +3,7 @@
 #define FLOTILLA_CLI_COPY_FLOTILLA_STORE_H_
 
 #include <cstddef>
+#include <future>
 #include <string>
 #include <vector>
 
@@ -22,7 +23,9 @@ class FlotillaStore final : public Store {
       : client_(client), range_(KeyRange::Prefix(prefix)), clock_(clock) {}
 
   absl::StatusOr<KeyPage> List(const std::string& cursor) override;
+  absl::StatusOr<KeyPage> ListRange(const KeyRange& range);
   absl::StatusOr<std::vector<Item>> Read(Keys keys) override;
+  backup::Pending<std::vector<Item>> StartRead(Keys keys) override;
   absl::Status ReadElements(const std::string& key, kv::ValueType type,
                             const ElementVisitor& visit) override;
 
@@ -36,6 +39,9 @@ class FlotillaStore final : public Store {
   const KeyRange range_;
   const Clock& clock_;
   size_t read_keys_ = 8;
+  // List fetches the next page while its caller works on the current one.
+  std::string next_cursor_;
+  std::future<absl::StatusOr<KeyPage>> next_page_;
 };
 
 }  // namespace flotilla::cli::copy

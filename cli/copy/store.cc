@@ -1,6 +1,7 @@
 #include "cli/copy/store.h"
 
 #include <algorithm>
+#include <iterator>
 
 #include "base/status_macros.h"
 #include "cli/io/client_port.h"
@@ -64,12 +65,23 @@ absl::Status Store::ReadElements(const std::string&, kv::ValueType, const Elemen
   return absl::UnimplementedError("this store has no collections");
 }
 
-absl::StatusOr<std::vector<std::string>> Store::FindAbsent(Keys keys) {
+absl::StatusOr<std::vector<std::string>> FindUnlisted(
+    Keys keys, const std::function<absl::StatusOr<KeyPage>(const KeyRange&)>& list) {
   std::vector<std::string> absent;
-  ItemReader reader(*this, keys);
-  for (const std::string& key : keys) {
-    FLOTILLA_ASSIGN_OR_RETURN(const Item item, reader.Next());
-    if (item.kind == Item::Kind::kAbsent) absent.push_back(key);
+  while (!keys.empty()) {
+    absl::StatusOr<KeyPage> listed = list({keys.front(), keys.back() + '\0'});
+    // Flotilla refuses a bound that is too long for one of its keys.
+    if (absl::IsInvalidArgument(listed.status()) &&
+        StdView(listed.status().message()).starts_with("a range's")) {
+      const bool is_first = keys.front().size() >= keys.back().size();
+      absent.push_back(is_first ? keys.front() : keys.back());
+      keys = keys.subspan(is_first ? 1 : 0, keys.size() - 1);
+      continue;
+    }
+    FLOTILLA_ASSIGN_OR_RETURN(const KeyPage page, std::move(listed));
+    const auto end = page.cursor.empty() ? keys.end() : std::ranges::lower_bound(keys, page.cursor);
+    std::ranges::set_difference(Keys(keys.begin(), end), page.keys, std::back_inserter(absent));
+    keys = Keys(end, keys.end());
   }
   return absent;
 }
@@ -78,9 +90,10 @@ absl::StatusOr<Item> ItemReader::Next() {
   constexpr int kMaxReads = 100;
   for (int reads = 0; next_ == page_.size(); ++reads) {
     if (reads == kMaxReads) return absl::AbortedError("a key keeps changing its type");
-    FLOTILLA_ASSIGN_OR_RETURN(page_, store_.Read(unread_));
+    FLOTILLA_ASSIGN_OR_RETURN(page_, coming_());
     unread_ = unread_.subspan(page_.size());
     next_ = 0;
+    StartNext();
   }
   return std::move(page_[next_++]);
 }

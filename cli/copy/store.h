@@ -1,5 +1,5 @@
 // The two sides of a copy, as the copier sees them. One thread makes all calls. They block, and may
-// be repeated after an error.
+// be repeated after an error. A store may read ahead on threads of its own.
 #ifndef FLOTILLA_CLI_COPY_STORE_H_
 #define FLOTILLA_CLI_COPY_STORE_H_
 
@@ -18,7 +18,9 @@
 #include "absl/container/flat_hash_set.h"
 #include "absl/status/statusor.h"
 #include "backup/collection_reader.h"
+#include "backup/key_writer.h"
 #include "base/clock.h"
+#include "flotilla/types.h"
 
 namespace flotilla::cli::copy {
 
@@ -86,24 +88,36 @@ class Store {
   // Returns the current items of as many leading keys as fit a page. That may be none, if the first
   // key changed during the read.
   virtual absl::StatusOr<std::vector<Item>> Read(Keys keys) = 0;
+  // Like Read, but the store may work while the caller does not yet wait. Until the result is
+  // awaited or destroyed, the keys must last, and only ReadElements may be called.
+  virtual backup::Pending<std::vector<Item>> StartRead(Keys keys) {
+    return [this, keys] { return Read(keys); };
+  }
   // Visits a list as it was at one moment, and of other types at least the elements that exist
   // throughout, and never none. kAborted: the key no longer has this type.
   virtual absl::Status ReadElements(const std::string& key, kv::ValueType type,
                                     const ElementVisitor& visit);
-  virtual absl::StatusOr<std::vector<std::string>> FindAbsent(Keys keys);
 };
 
-// Reads the items of the given keys in order, and holds one page at a time.
+// FindAbsent for a store whose cursors are keys. `list` returns the first page of a range, in
+// order. That costs the store much less than a read of each key.
+absl::StatusOr<std::vector<std::string>> FindUnlisted(
+    Keys keys, const std::function<absl::StatusOr<KeyPage>(const KeyRange&)>& list);
+
+// Reads the items of the given keys in order, and holds one page and the next.
 class ItemReader {
  public:
-  ItemReader(Store& store, Keys keys) : store_(store), unread_(keys) {}
+  ItemReader(Store& store, Keys keys) : store_(store), unread_(keys) { StartNext(); }
   // Call it at most once for each key.
   absl::StatusOr<Item> Next();
   bool is_between_pages() const { return next_ == page_.size(); }
 
  private:
+  void StartNext() { coming_ = unread_.empty() ? nullptr : store_.StartRead(unread_); }
+
   Store& store_;
   Keys unread_;
+  backup::Pending<std::vector<Item>> coming_;
   std::vector<Item> page_;
   size_t next_ = 0;
 };
@@ -155,6 +169,8 @@ struct Omission {
 // Its missing keys would otherwise pass for deletions.
 class Source : public Store {
  public:
+  // The keys are in ascending order.
+  virtual absl::StatusOr<std::vector<std::string>> FindAbsent(Keys keys) = 0;
   // Starts to collect changes: from `position` if that is possible, and otherwise from now.
   virtual absl::StatusOr<Subscribed> Subscribe(const std::string& position) = 0;
   // Any call may end the subscription.

@@ -60,6 +60,9 @@ class FakeStore final : public Source, public Writer {
       items.push_back(rows.contains(keys[i]) ? rows[keys[i]] : Item());
     return items;
   }
+  absl::StatusOr<std::vector<std::string>> FindAbsent(Keys keys) override {
+    return FindUnlisted(keys, [this](const KeyRange& range) { return List(range.from); });
+  }
   absl::StatusOr<Subscribed> Subscribe(const std::string& position) override {
     FLOTILLA_RETURN_IF_ERROR(before_call());
     const bool resumes = !position.empty() && std::stoul(position) >= oldest_;

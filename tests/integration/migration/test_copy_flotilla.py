@@ -160,3 +160,13 @@ def test_a_source_with_tls(make_cluster: Callable[..., GrpcCluster], certs: path
     target.copy("--from", f"flotilla://{node.client}", code=4)
     target.copy("--from", f"flotillas://ada@{node.client}", "--from-certs", certs)
     assert target.dump() == {b"a": Row(b"1")}
+
+
+def test_finds_keys_that_are_too_long_for_the_source(make_flotilla: Callable[..., Target],
+                                                     target: Target) -> None:
+    source = make_flotilla("source", "--max-key-size=100")
+    source.write({b"m": Row(b"1")})
+    extra = ["a" * 101, "b" * 200, "c", "y" * 101, "z"]
+    target.write({key.encode(): Row(b"1") for key in [*extra, "m"]})
+    assert target.findings("--verify", "--from", source.url) == dict.fromkeys(
+        extra, "only in the target")
