@@ -80,14 +80,9 @@ void Budget::Begin(const std::atomic<bool>* stop) {
   lua_sethook(vm_, OnInstructions, LUA_MASKCOUNT, hook_interval_);
 }
 
-void Budget::Pause() {
-  if (cpu_deadline_.count() != 0) cpu_at_pause_ = ReadClock(CLOCK_THREAD_CPUTIME_ID);
-}
-
 [[gnu::noinline]] void Budget::Continue() {
   current_budget = this;
-  if (cpu_deadline_.count() != 0)
-    cpu_deadline_ += ReadClock(CLOCK_THREAD_CPUTIME_ID) - cpu_at_pause_;
+  cpu_deadline_ = {};
 }
 
 bool Budget::Spend(uint64_t instructions) {

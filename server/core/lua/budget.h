@@ -29,8 +29,8 @@ class Budget {
 
   // Starts a run with the full limits. Nothing is limited before the first run.
   void Begin(const std::atomic<bool>* stop);
-  // Other budgets may run between these two, and their CPU time does not count here.
-  void Pause();
+  // Follows a pause, in which other budgets may have run. The CPU time begins anew, because its
+  // limit only bounds how long they wait.
   void Continue();
   // Returns false if the run is aborted.
   bool Spend(uint64_t instructions);
@@ -75,7 +75,6 @@ class Budget {
   int hook_interval_;  // never grows, because a long string may outlive its run
   std::chrono::nanoseconds tick_{};
   std::chrono::nanoseconds cpu_deadline_{};  // zero until the coarse clock ticks during the run
-  std::chrono::nanoseconds cpu_at_pause_{};
   uintptr_t stack_start_ = 0;
 
   size_t used_bytes_ = 0;

@@ -173,7 +173,6 @@ Outcome Interpreter::Run(const Invocation& invocation, CommandRunner run_command
 }
 
 void Interpreter::Pause(absl::FunctionRef<void()> wait) {
-  if (state_ != nullptr) state_->budget().Pause();
   wait();
   if (state_ != nullptr) state_->budget().Continue();
 }

@@ -6,6 +6,7 @@
 #include <string_view>
 #include <utility>
 
+#include "absl/container/flat_hash_set.h"
 #include "absl/strings/str_cat.h"
 #include "base/limit.h"
 #include "kv/commands/validator.h"
@@ -396,10 +397,10 @@ class Evaluation::Run final : private kv::redis::CopySource {
   const kv::TxnLimits most_{*limits_, job_->may_be_large};
   Effects effects_{copies_, limits_, most_.bytes};
   NameGuesser name_guesser_;
-  std::set<std::string> undeclared_;    // by a script that has named them
-  std::set<std::string> further_keys_;  // than those of the input
-  std::vector<Words> messages_;         // of the running script
-  node::Error error_;                   // of the last question
+  absl::flat_hash_set<std::string> undeclared_;    // by a script that has named them
+  absl::flat_hash_set<std::string> further_keys_;  // than those of the input
+  std::vector<Words> messages_;                    // of the running script
+  node::Error error_;                              // of the last question
   bool is_reading_ahead_ = false;
   bool has_written_ = false;           // the running job
   bool had_size_error_ = false;        // the running step

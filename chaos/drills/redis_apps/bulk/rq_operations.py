@@ -38,7 +38,9 @@ def main(store: Any, jobs: int) -> None:
     store.zadd(queue.scheduled_job_registry.key, {job.id: 1 for job in save(jobs)})
     scheduler = rq.scheduler.RQScheduler([queue], store)
     scheduler.prepare_registries([queue.name])
-    report("fall due", 3 * jobs, scheduler.enqueue_scheduled_jobs, queued)
+    # Each pass of the scheduler takes a thousand jobs.
+    report("fall due", 3 * jobs,
+           lambda: [scheduler.enqueue_scheduled_jobs() for _ in range(0, jobs, 1000)], queued)
 
     [parent] = save(1, status=rq.job.JobStatus.FINISHED)
     save(jobs, depends_on=parent)
