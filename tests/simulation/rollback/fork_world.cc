@@ -28,6 +28,8 @@ constexpr size_t kKeys = 100;
 constexpr size_t kValueBytes = 500;
 
 std::string KeyOf(size_t number) { return absl::StrCat("{row}", number); }
+// Shows where the key's value lies in a table.
+std::string MarkOf(size_t number) { return absl::StrCat("<value ", number, ">"); }
 
 class ForkWorld {
  public:
@@ -49,9 +51,10 @@ class ForkWorld {
     host_.Start(absent);
     WriteHistory(std::nullopt);
     for (const NodeIndex node : {victim, absent}) host_.machine(node).Kill();
-    for (const NodeIndex node : nodes_) {
-      if (node != witness || random_.Chance(1, 2)) DamageTables(host_.machine(node).disk());
-    }
+    // Only the other history has an intact row of this key.
+    const size_t key = random_.Below(kKeys);
+    for (const NodeIndex node : {victim, absent}) DamageRow(node, key);
+    if (random_.Chance(1, 2)) DamageRow(witness, random_.Below(kKeys));
     if (!record_.failed()) RecoverAndCheck();
     for (const auto& machine : host_.machines()) {
       if (machine->running()) machine->Kill();
@@ -75,7 +78,7 @@ class ForkWorld {
     if (letter.has_value()) {
       kv::Batch batch;
       for (size_t key = 0; key < kKeys; ++key) {
-        std::string value(1, *letter);
+        std::string value = *letter + MarkOf(key);
         while (value.size() < kValueBytes) absl::StrAppend(&value, random_.Next());
         batch.operations.emplace_back(kv::Put{KeyOf(key), value});
       }
@@ -112,14 +115,15 @@ class ForkWorld {
     }
   }
 
-  void DamageTables(SimDisk& disk) {
+  void DamageRow(NodeIndex node, size_t key) {
+    SimDisk& disk = host_.machine(node).disk();
     // Otherwise a later power cut could bring back a sound file.
     disk.Crash({});
     for (const std::string& path : disk.FilesBelow("/data/shards")) {
-      const size_t size = disk.Peek(path).size();
-      if (!path.ends_with(".ldb") || size < kKeys * kValueBytes / 4) continue;
-      // The same place on every node, so that one history has no intact copy of some rows.
-      FLOTILLA_CHECK(disk.FlipBit(path, size / 3, 0).ok());
+      const size_t at = disk.Peek(path).find(MarkOf(key));
+      if (!path.ends_with(".ldb") || at == std::string::npos) continue;
+      FLOTILLA_CHECK(disk.FlipBit(path, at, 0).ok());
+      record_.Mark("fork.row_damaged");
     }
   }
 

@@ -4,7 +4,7 @@
 
 namespace flotilla::simulation {
 
-SpacePlan::SpacePlan(Random& random)
+SpacePlan::SpacePlan(Random& random, bool many_shards)
     : fault(random.Pick<Fault>({Fault::kClientsFill, Fault::kClientsFill, Fault::kProgramFills,
                                 Fault::kProgramFills, Fault::kProgramFills, Fault::kProgramFills,
                                 Fault::kProgramFills, Fault::kProgramFills,
@@ -22,7 +22,14 @@ SpacePlan::SpacePlan(Random& random)
       keeps_filling(random.Chance(1, 5)),
       restarts(random.Chance(1, 4)),
       changes_leaders(random.Chance(1, 3)),
-      window(size_t{16} << random.Below(6)) {
+      window(size_t{16} << random.Below(6)),
+      has_many_shards(many_shards) {
+  // Each replica of a full follower is then offered a whole message at once.
+  if (has_many_shards) {
+    fault = Fault::kProgramFills;
+    spares_one_disk = rests = true;
+    moves = false;
+  }
   // Where free bytes do not slow the leader, the fastest deletes meet the smallest reserve.
   const bool leader_has_bytes = fault == Fault::kProgramFills
                                     ? spares_one_disk
@@ -45,6 +52,7 @@ std::string SpacePlan::ToString() const {
 node::NodeOptions DrawScaledNode(const SpacePlan& plan, Random& random) {
   node::NodeOptions node;
   node.initial_shards = random.Pick<uint32_t>({1, 2, 2, 4, 8});
+  if (plan.has_many_shards) node.initial_shards = 32;
   node.replicas = kFilledNodes;
   node.log.segment_bytes = random.Chance(1, 2) ? 4 * kScaledMiB : plan.min_free_bytes / 2;
   node.log.budget_bytes = random.Pick<uint64_t>({16, 1024}) * kScaledMiB;

@@ -19,7 +19,7 @@ constexpr NodeIndex kFilledNodes = 3;
 struct SpacePlan {
   enum class Fault { kClientsFill, kProgramFills, kProgramTakesInodes, kReadOnly, kNodeReturns };
 
-  explicit SpacePlan(Random& random);
+  SpacePlan(Random& random, bool many_shards);
   std::string ToString() const;
 
   Fault fault;
@@ -36,6 +36,7 @@ struct SpacePlan {
   bool restarts;
   bool changes_leaders;  // during the deletes
   size_t window;         // of requests in flight
+  bool has_many_shards;
 };
 
 node::NodeOptions DrawScaledNode(const SpacePlan& plan, Random& random);

@@ -30,7 +30,9 @@ bool HasCaughtUp(const node::NodeStatus& node) {
 class SpaceWorld {
  public:
   explicit SpaceWorld(const RunRequest& request)
-      : world_(request.seed), record_(world_, request.trace) {}
+      : world_(request.seed),
+        record_(world_, request.trace),
+        plan_(random_, /*many_shards=*/request.seed % 32 == 31) {}
 
   RunResult Run();
 
@@ -74,7 +76,7 @@ class SpaceWorld {
   SimWorld world_;
   RunRecord record_;
   Random random_ = world_.Stream("space");
-  const SpacePlan plan_{random_};
+  const SpacePlan plan_;
   const node::NodeOptions node_ = DrawScaledNode(plan_, random_);
   const storage::LevelDBOptions engine_ = ScaledEngine(node_);
   SimNetwork network_{world_, HostOptions().machines()};
