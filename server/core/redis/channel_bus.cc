@@ -25,10 +25,11 @@ FLOTILLA_LIMIT(Duration, kBetweenHoldChecks, 20ms, 5ms);
 constexpr const char* kUnconfirmedSubscriber =
     "this node cannot confirm the subscriber's permissions";
 
-// A list may search all names, so it goes alone.
+// Each pattern costs some time even for an empty name. A list may search all names, so it goes
+// alone.
 size_t BytesUnderWay(const ChannelRequest& request) {
   return request.action == ChannelRequest::Action::kList ? kNameBytesUnderWay
-                                                         : 8 + request.name.size();
+                                                         : 32 + request.name.size();
 }
 
 void AddChannelResults(std::string_view answer, ChannelResults& sum) {

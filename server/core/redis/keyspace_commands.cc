@@ -81,7 +81,9 @@ class Listing final : public KeyspaceWalk {
       : KeyspaceWalk(client, std::move(done)),
         options_(std::move(options)),
         has_cursor_(has_cursor) {
-    form_.max_rows = std::min<uint64_t>(form_.max_rows, options_.count);
+    // A page is matched in one step, so a costly pattern gets smaller ones.
+    form_.max_rows =
+        std::clamp<uint64_t>(form_.max_rows / glob_.steps_per_byte(), 1, options_.count);
   }
 
  private:

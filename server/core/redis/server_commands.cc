@@ -190,9 +190,9 @@ Reply GetConfig(Client& client, const Words& words) {
       {"proto-max-bulk-len", std::to_string(client.service.options.limits->max_value_bytes)},
       {"save", ""},
       {"timeout", "0"}};
-  constexpr size_t kConfigPatternsMax = 1024;
+  constexpr size_t kConfigPatternsMax = 256;
   if (words.size() - 2 > kConfigPatternsMax)
-    return Error("ERR CONFIG GET takes at most 1024 patterns");
+    return Error("ERR CONFIG GET takes at most 256 patterns");
   std::vector<Glob> globs;
   for (const std::string& pattern : std::span(words).subspan(2)) {
     if (pattern.size() > kv::redis::kPatternBytesMax) return kv::redis::kPatternTooLong;

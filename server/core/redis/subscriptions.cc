@@ -19,7 +19,7 @@ using kv::redis::LiteralPrefixOf;
 // A message can be compared with all of them, on the node's thread.
 FLOTILLA_LIMIT(uint64_t, kComplexPatternsMax, 12'000, 100);
 // About a tenth of a second.
-FLOTILLA_LIMIT(size_t, kListStepsMax, 128 << 20, 1 << 20);
+FLOTILLA_LIMIT(size_t, kListStepsMax, 64 << 20, 1 << 20);
 
 // The record, its overhead in the heap, and its pointers in two trees that may be half empty.
 Usage UsageOfSubscription(std::string_view name) { return {.bytes = 64 + name.size()}; }
