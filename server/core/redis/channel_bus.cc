@@ -17,7 +17,7 @@ constexpr RecordFormat kChannelRequestsFormat{'P', 1, "channel requests"};
 constexpr RecordFormat kChannelResultsFormat{'p', 1, "channel results"};
 
 FLOTILLA_LIMIT(uint64_t, kListsMax, 8, 1);
-FLOTILLA_LIMIT(size_t, kNameBytesUnderWay, 8 << 10, 1);
+FLOTILLA_LIMIT(size_t, kNameBytesUnderWay, 4 << 10, 1);
 // An election takes less.
 FLOTILLA_LIMIT(Duration, kLongestHold, 10s, 100ms);
 FLOTILLA_LIMIT(Duration, kBetweenHoldChecks, 20ms, 5ms);
