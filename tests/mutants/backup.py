@@ -183,7 +183,7 @@ MUTANTS = [
            "", WRONG_ROWS),
     damage("recovery_names_no_key_in_doubt", "The report omits what was replayed without a row.",
            ASSEMBLY, "loss.in_doubt = KeysOfRows(rest.rows);", "", WRONG_ROWS),
-    mutant("recovery_mixes_two_histories", "A replica that contradicts the chosen one lends it rows.",
+    mutant("recovery_mixes_two_histories", "A contradicting replica supplies rows.",
            "node/recovery/replica_sources.cc", "if (Contradicts(*group, commit, own)) continue;",
            "(void)Contradicts;", ("mixed two histories",), world="fork"),
     damage("recovery_keeps_part_of_collection", "A hash lacks fields, and nobody is told.",

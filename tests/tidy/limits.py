@@ -40,12 +40,12 @@ FIXED = {
         kLevel0DueFiles kLevelCount
         kFiberGuardBytes kFiberStackBytes kSmallStateBytes
         kLineBytesMax kNodeBytes kPackDepthMax kQuotedBytesMax kSmallHash kWordsBeforeLogin
-        kEntriesTrimmedTogether kSmallSet""",
+        kEntriesTrimmedTogether kErrorBytes kSmallSet""",
     "users rely on it: a smaller one would refuse valid requests, or break a promise": """
         kAsSmallAsADelete kBytesOnLowDisk kCopiedBytesLimit kDebtMax kDefaultProgressInterval
-        kEntryFieldsMax
+        kCopiesMemoryLimit kEntryFieldsMax
         kFreeWords kHandledBytesLimit kHandledBytesMax kLeastSplitBytes kLittleInput kLittleMemory
-        kLoginSeconds kLongestTick kLongestTimeout kLongestUnused kMaxBytesPerPart kMaxCommandBytes
+        kLoginSeconds kLongestTick kLongestTimeout kLongestUnused kLargestTxnBytes kMaxCommandBytes
         kMaxCommands kMaxKeyBytes kMaxKeysPerLease kMaxLeaseTtlMs kMaxLeasedKeyBytesPerShard
         kMaxLeasesPerShard kMaxLimit kMaxMessageOperations kMaxReplicas kMaxRequestBytes
         kMaxRewrittenBytes kMaxRowsCounted kMaxSnapshotRanges kMaxTraceBytes kMaxTxnRanges

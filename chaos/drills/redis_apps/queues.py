@@ -113,7 +113,8 @@ class CeleryQueue(JobQueue):
         return handle.result if handle.ready() else handle.get(timeout=SECONDS_MAX)
 
     def _worker_command(self) -> list[object]:
-        return [sys.executable, "-B", "-m", "celery", "--app", f"{__package__}.{self.worker_module}",
+        return [sys.executable, "-B", "-m", "celery",
+                "--app", f"{__package__}.{self.worker_module}",
                 "--broker", self._workers_url, "--result-backend", self._workers_url,
                 "worker", "--concurrency=2"]
 

@@ -38,7 +38,7 @@ FLOTILLA_LIMIT(int, kBatchPauses, 64, 1);
 constexpr uint64_t kHandledBytesLimit = 1 << 30;
 constexpr size_t kCopiesMemoryLimit = 256 << 20;
 // Keys that are read ahead may take about this much memory at a time.
-constexpr size_t kGuessedKeysMemory = 4 << 20;
+FLOTILLA_LIMIT(size_t, kGuessedKeysMemory, 4 << 20, 1);
 // The limits on paused and on idle workers bound this much of each Lua state.
 constexpr size_t kSmallStateBytes = 1 << 20;
 FLOTILLA_LIMIT(size_t, kIdleWorkers, 64, 1);

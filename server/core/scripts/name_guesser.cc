@@ -173,7 +173,7 @@ NameGuesser::Sequence NameGuesser::FindSequence(std::string_view key, size_t cou
 std::vector<std::string> NameGuesser::GuessKeys(std::span<const kv::redis::KeyToCopy> missed,
                                                 size_t most, Read read) {
   FLOTILLA_LIMIT(size_t, kKeysAhead, 8192, 2);
-  constexpr size_t kKeysToTry = 8;
+  FLOTILLA_LIMIT(size_t, kKeysToTry, 8, 1);
   if (++keys_.misses < keys_.misses_to_guess) return {};
   if (keys_.credit == 0) {
     // The search for the item takes time, so the attempts get rarer while they fail.

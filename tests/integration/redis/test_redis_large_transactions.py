@@ -33,7 +33,8 @@ def test_one_transaction_enqueues_all_jobs_and_one_script_removes_them(wires, ta
         while true do
           local id = redis.call('lpop', KEYS[1])
           if not id then return count end
-          count = count + redis.call('del', ARGV[1] .. id) + redis.call('del', ARGV[1] .. id .. ':x')
+          count = count + redis.call('del', ARGV[1] .. id)
+          count = count + redis.call('del', ARGV[1] .. id .. ':dependents')
         end"""
     assert wires[1]("eval", empty, 1, f"{tag}queue", f"{tag}job:") == b":%d\r\n" % JOBS
     assert wires[2]("dbsize") == b":0\r\n"

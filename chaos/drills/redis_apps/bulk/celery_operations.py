@@ -46,7 +46,7 @@ def main(url: str, jobs: int) -> None:
     message = store.lindex("bulk", 0)
     for left in range(5 * jobs - 1, 0, -1000):
         store.lpush("bulk", *[message] * min(left, 1000))
-    report("empty", 0, app.control.purge, lambda: store.llen("bulk"))
+    report("empty", 0, app.control.purge, lambda: int(store.llen("bulk")))
 
 
 main(sys.argv[1], int(sys.argv[2]))

@@ -53,7 +53,7 @@ def main(store: Any, jobs: int) -> None:
     last: list[Any] = []
     report("depend on all", jobs,
            lambda: last.append(queue.enqueue("builtins.len", "", depends_on=abandoned)),
-           lambda: store.scard(last[0].dependencies_key))
+           lambda: int(store.scard(last[0].dependencies_key)))
 
     listed: list[Any] = []
     report("list", jobs,
@@ -62,7 +62,7 @@ def main(store: Any, jobs: int) -> None:
 
     keys = [rq.job.Job.key_for(job_id) for job_id in queue.job_ids]
     report("empty", 0, queue.empty,
-           lambda: queued() + sum(store.exists(*keys[at:at + 1000])
+           lambda: queued() + sum(int(store.exists(*keys[at:at + 1000]))
                                   for at in range(0, len(keys), 1000)))
 
 
