@@ -36,6 +36,7 @@ class NodeImpl final : public Node, public ClusterJoin::Listener {
   absl::Status Open();
 
   void Write(WriteRequest request, WriteDone done) override {
+    AnnounceIfLargeTxn(View(request.command));
     router_->Write(std::move(request), std::move(done));
   }
   void Read(ReadRequest request, ReadDone done) override {
@@ -167,6 +168,8 @@ class NodeImpl final : public Node, public ClusterJoin::Listener {
   void AskForClock(NodeId peer);
   void ReportDisk(NodeId peer);
   void ReportChangeOfSpace();
+  void AnnounceIfLargeTxn(std::string_view command);
+  void OnLargeTxn(const LargeTxnNotice& notice);
   // Tells the peers how far the log reaches, if that is due and news.
   void ReportProgress();
   // Whether every replica that this node has, or should have, has caught up after a rollback.

@@ -10,6 +10,7 @@
 #include "kv/cluster_version.h"
 #include "node/node_impl.h"
 #include "node/peer/address_codec.h"
+#include "node/txn/step_times.h"
 #include "raft/quorum.h"
 
 namespace flotilla::node {
@@ -203,6 +204,27 @@ void NodeImpl::ReportChangeOfSpace() {
   }
 }
 
+void NodeImpl::AnnounceIfLargeTxn(std::string_view command) {
+  const Duration time = kv::ExtraTimeForTxn(command.size());
+  if (time == Duration::zero() || state_.cluster_version < kv::kVersionWithLargeTxns ||
+      kv::HandlingOf(command).queue != kv::LeaderQueue::kTransactions) {
+    return;
+  }
+  const LargeTxnNotice notice{static_cast<uint32_t>(1 + time / std::chrono::seconds(1))};
+  OnLargeTxn(notice);
+  for (const auto& [peer, address] : peers_->addresses()) {
+    if (IsConnected(peer)) context_->Send(peer, notice);
+  }
+  // The notices must leave before this thread gets busy.
+  outbox_.Flush();
+}
+
+void NodeImpl::OnLargeTxn(const LargeTxnNotice& notice) {
+  const Duration time = std::min<Duration>(std::chrono::seconds(notice.seconds), kLongestVoting);
+  state_.patient_until_tick =
+      std::max<uint64_t>(state_.patient_until_tick, state_.ticks + time / options_.tick);
+}
+
 void NodeImpl::Host::OnUnreachable(NodeId peer) {
   if (node_.peers_->OnLost(peer)) node_.env_.logger.Warning("peer_lost", {{"peer", peer}});
   node_.forwarder_.OnPeerLost(peer);
@@ -324,6 +346,8 @@ void NodeImpl::Deliver(NodeId from, PeerItem item) {
       replica->scrubber().OnVerdict(from, *verdict);
   } else if (auto* limit = std::get_if<WriteLimit>(&item)) {
     if (Replica* replica = addressee_of(*limit)) replica->requests().writes().OnWriteLimit(*limit);
+  } else if (auto* notice = std::get_if<LargeTxnNotice>(&item)) {
+    OnLargeTxn(*notice);
   } else if (auto* report = std::get_if<MetadataReport>(&item)) {
     // The balancer takes a node without reports for down, and gives it nothing.
     if (!transport_.avoided().contains(from)) metadata_->OnReport(from, std::move(*report));

@@ -211,6 +211,15 @@ struct WriteLimit {
   }
 };
 
+// A large transaction begins. Its steps can keep a node's thread busy for longer than followers
+// usually wait, and an election would abort it.
+struct LargeTxnNotice {
+  uint32_t seconds = 0;  // that it may take
+
+  static constexpr uint8_t kTags[] = {71};
+  static void Fields(auto& self, auto& codec) { codec(self.seconds); }
+};
+
 // An item's tag (base/field_codec.h) is its kind in docs/formats.md, and is never reused.
 using PeerItem =
     std::variant<raft::Message, ForwardedWrite, ForwardedRead, WriteAnswer, ReadAnswer,
@@ -218,7 +227,7 @@ using PeerItem =
                  MembershipAnswer, SplitPreparationRequest, SplitPreparationAnswer, MetadataReport,
                  MetadataUpdate, ShardOrder, DigestReport, ScrubVerdict, ClockQuestion, ClockAnswer,
                  DiskReport, WriteLimit, Broadcast, BroadcastAnswer, ProgressReport, HistoryReport,
-                 CopyRequest, EntryRequest, EntryAnswer, LinkCheck>;
+                 CopyRequest, EntryRequest, EntryAnswer, LinkCheck, LargeTxnNotice>;
 
 // Collects items, and packs heartbeats and their replies, of which there is one per group,
 // together.

@@ -26,7 +26,8 @@ PeerChannel ChannelOf(const PeerItem& item) {
   if (std::holds_alternative<ClockQuestion>(item) || std::holds_alternative<ClockAnswer>(item)) {
     return PeerChannel::kUrgent;
   }
-  if (std::holds_alternative<DiskReport>(item) || std::holds_alternative<ProgressReport>(item)) {
+  if (std::holds_alternative<DiskReport>(item) || std::holds_alternative<ProgressReport>(item) ||
+      std::holds_alternative<LargeTxnNotice>(item)) {
     return PeerChannel::kUrgent;
   }
   const bool snapshot = std::holds_alternative<SnapshotOffer>(item) ||

@@ -134,9 +134,18 @@ void Replica::ContinueWithoutTurn() {
   context_.host.ScheduleTurn();
 }
 
+// It skips whole pairs, because an idle replica takes its ticks in pairs.
+bool Replica::SkipsTick() const {
+  const uint64_t tick = context_.node.ticks;
+  return tick < context_.node.patient_until_tick && tick / 2 % 4 != 0 &&
+         shared_.core.role() == raft::Role::kFollower && !shared_.core.leader().node.is_none() &&
+         context_.host.CanAsk(shared_.core.leader().node);
+}
+
 // An idle replica takes its ticks in pairs, if the election timeout is long enough to hide that.
 // This halves a leader's heartbeats.
 void Replica::TickIdly() {
+  if (SkipsTick()) return;
   const raft::RaftOptions& options = context_.options.raft;
   if (options.election_timeout_ticks >= 10 * options.heartbeat_ticks) {
     if (context_.node.ticks % 2 == 0) return;
@@ -206,7 +215,7 @@ void Replica::Tick() {
   // A busy shard saves it with each entry. This comes first, because a leader's tick causes
   // outputs.
   if (std::exchange(commit_at_tick_, shared_.core.commit()) == shared_.core.commit()) SaveCommit();
-  if (!shared_.phase.holds_snapshot()) shared_.core.Tick();
+  if (!shared_.phase.holds_snapshot() && !SkipsTick()) shared_.core.Tick();
   trimmer_.Tick();
   membership_.ContinueRepairs();
   splitter_.Tick();

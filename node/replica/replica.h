@@ -134,6 +134,8 @@ class Replica {
 
   void CheckInvariants() const;
   bool HasPeriodicWork() const;
+  // Whether a follower whose leader is still connected waits longer for it.
+  bool SkipsTick() const;
   void TickIdly();
   void ContinueWithoutTurn();
   void VoteAgainIfCaughtUp();

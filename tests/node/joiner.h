@@ -48,8 +48,9 @@ class Joiner : public ClusterJoin::Listener {
     file_ =
         std::make_unique<PeerFile>("/data", *dir_, disk, clock_, executor_, sequences_, logger_);
     rollback_ = std::make_unique<RollbackWatch>(*file_, logger_, random.Split());
-    join_ = std::make_unique<ClusterJoin>(std::move(hello), *dir_, *file_, *rollback_, clock_,
-                                          executor_, transport, logger_, random.Split(), *this);
+    join_ =
+        std::make_unique<ClusterJoin>(std::move(hello), std::nullopt, *dir_, *file_, *rollback_,
+                                      clock_, executor_, transport, logger_, random.Split(), *this);
     join_->Start();
   }
 

@@ -53,6 +53,8 @@ struct HostState {
   uint64_t ticks = 0;
   // Whether the idle replicas do their periodic work in the latest tick.
   bool ticks_idle_replicas = true;
+  // Until then, followers wait four times as long for their leaders (LargeTxnNotice).
+  uint64_t patient_until_tick = 0;
   // The number of running replicas at the last tick.
   size_t replicas = 0;
   // The node may write and send the formats up to this version (docs/upgrades.md). It only rises.

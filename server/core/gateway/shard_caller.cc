@@ -163,8 +163,11 @@ void ShardCaller::Send(std::unique_ptr<WriteCall> write) {
   if (attempts.policy->broken.no_sessions) command->identity.session.reset();
   node::WriteRequest request{.context = {}, .command = MakeBytes(kv::EncodeCommand(*command))};
   write->command = request.command;
-  if (std::holds_alternative<kv::BeginTxn>(command->operation))
+  if (sent == nullptr && std::holds_alternative<kv::BeginTxn>(command->operation)) {
     write->extra_time = kv::ExtraTimeForTxn(View(request.command).size());
+    // It leaves time for a second attempt.
+    write->attempts.deadline += 2 * write->extra_time;
+  }
   const MonoTime now = gateway_.clock().Now();
   request.context.deadline = DeadlineOfAttempt(*write, now);
   write->half_time = now + (request.context.deadline - now) / 2;

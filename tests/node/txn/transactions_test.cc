@@ -580,5 +580,24 @@ TEST_F(NodeTransactions, AHoldOutlastsItsLeader) {
   EXPECT_TRUE(rig_.Write(1, {.operation = release}).result.conditions_held);
 }
 
+TEST_F(NodeTransactions, ALeaderMayBeSilentForLongerWhileALargeTransactionRuns) {
+  const auto survives_silence = [this] {
+    const uint64_t leader = rig_.LeaderOf();
+    const Duration until = rig_.world().now() + std::chrono::milliseconds(400);
+    for (const uint64_t other : {1, 2, 3}) {
+      if (other != leader) rig_.network().Clog(leader, other, until);
+    }
+    Pass(std::chrono::milliseconds(600));
+    return rig_.LeaderOf() == leader;
+  };
+  kv::BeginTxn large;
+  for (int shard = 0; shard < kShards; ++shard)
+    large.body.operations.emplace_back(kv::Put{KeyIn(shard), std::string(300'000, 'v')});
+  ASSERT_TRUE(rig_.Write(1, {.operation = large}).error.ok());
+  EXPECT_TRUE(survives_silence());
+  Pass(std::chrono::seconds(2));
+  EXPECT_FALSE(survives_silence());
+}
+
 }  // namespace
 }  // namespace flotilla::node

@@ -60,6 +60,7 @@ struct ItemKind {
   MessageKind operator()(const node::HistoryReport&) { return MessageKind::kHistoryReport; }
   MessageKind operator()(const node::WriteLimit&) { return MessageKind::kWriteLimit; }
   MessageKind operator()(const node::LinkCheck&) { return MessageKind::kLinkCheck; }
+  MessageKind operator()(const node::LargeTxnNotice&) { return MessageKind::kLargeTxnNotice; }
   MessageKind operator()(const node::Broadcast&) { return MessageKind::kBroadcast; }
   MessageKind operator()(const node::BroadcastAnswer&) { return MessageKind::kBroadcastAnswer; }
   MessageKind operator()(const node::DiskReport&) { return MessageKind::kDiskReport; }

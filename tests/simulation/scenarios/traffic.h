@@ -50,6 +50,7 @@ enum class MessageKind : uint8_t {
   kHistoryReport,
   kWriteLimit,
   kLinkCheck,
+  kLargeTxnNotice,
   kClockQuestion,
   kClockAnswer,
 };
