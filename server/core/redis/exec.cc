@@ -6,6 +6,7 @@
 #include <optional>
 #include <utility>
 
+#include "absl/container/flat_hash_set.h"
 #include "node/api/errors.h"
 #include "server/core/redis/channel_commands.h"
 #include "server/core/redis/node_commands.h"
@@ -40,6 +41,17 @@ bool IsLong(const Call& call, const kv::Limits& limits) {
   for (const kv::redis::WatchedKey& watched : call.watched) bytes += watched.key.size();
   return bytes > limits.max_command_bytes ||
          call.commands.size() + call.watched.size() > limits.max_batch_get;
+}
+
+// Each key needs a lock, so more of them would not commit in time.
+absl::Status CheckKeyCount(const Call& call, const Service& service) {
+  const size_t most = service.txn_limits().keys;
+  if (!service.TxnsMayBeLarge() || call.commands.size() <= most) return absl::OkStatus();
+  absl::flat_hash_set<std::string_view> keys;
+  for (const Words& words : call.commands) keys.insert(kv::redis::RoutingKeyOf(words));
+  kv::Validator check(*service.options.limits);
+  check.Limit("a transaction, in keys,", keys.size(), most);
+  return check.Finish();
 }
 
 kv::BeginTxn AsTxn(Call call, bool may_be_large) {
@@ -101,6 +113,8 @@ class Execution : public std::enable_shared_from_this<Execution> {
     if (call.FirstKey() == nullptr) return Conclude({});
     call.RequireAllReplies(client_.service.gateway.node().cluster_version());
     spans_slots_ = !StaysIn(call, sharding::SlotOf(*call.FirstKey()));
+    if (const absl::Status valid = CheckKeyCount(call, client_.service); !valid.ok())
+      return Fail(node::InvalidRequest(valid));
     kv::Command command;
     const bool may_be_large = client_.service.TxnsMayBeLarge();
     if (spans_slots_ || (may_be_large && IsLong(call, *client_.service.options.limits))) {

@@ -17,6 +17,8 @@ namespace flotilla::server::scripts {
 namespace {
 
 constexpr size_t kCopiedBytesLimit = 32 << 20;
+// Guessed keys have a limit of their own, or unused ones could make a script fail.
+FLOTILLA_LIMIT(size_t, kGuessedBytesLimit, 4 << 20, 256);
 // Refusing less than this would save next to nothing.
 constexpr size_t kLittleMemory = 4 << 10;
 // How long a running script may keep a key reserved that its user may not write.
@@ -182,9 +184,11 @@ void JobBatch::Read(Caller reader, const std::vector<kv::redis::KeyToCopy>& keys
 bool JobBatch::OnSlotRead(size_t first, node::ReadReply reply) {
   node::Error& error = reading_->error;
   if (error.ok()) error = std::move(reply.error);
+  const bool is_guess = is_answering_ && evaluation_->question()->is_optional;
+  const size_t room = is_guess ? size_t{kGuessedBytesLimit} : kCopiedBytesLimit - copied_bytes_;
   for (std::optional<kv::Row>& row : reply.result.rows) {
     reading_->bytes += row->value.size();
-    if (error.ok() && copied_bytes_ + reading_->bytes > kCopiedBytesLimit) error = TooMuchData();
+    if (error.ok() && reading_->bytes > room) error = TooMuchData();
     if (error.ok()) error = TakeMemory(row->value.size());
     if (error.ok()) reading_->copies.at(first++) = std::move(row->value);
   }
@@ -193,7 +197,8 @@ bool JobBatch::OnSlotRead(size_t first, node::ReadReply reply) {
 
 void JobBatch::OnRead() {
   const std::shared_ptr<Reading> reading = std::move(reading_);
-  if (reading->error.ok()) copied_bytes_ += reading->bytes;
+  const bool is_guess = is_answering_ && evaluation_->question()->is_optional;
+  if (reading->error.ok() && !is_guess) copied_bytes_ += reading->bytes;
   reading->done(std::move(reading->error), std::move(reading->copies));
 }
 

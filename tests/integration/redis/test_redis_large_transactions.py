@@ -51,6 +51,18 @@ def test_a_transaction_notices_a_change_of_any_of_its_many_watched_keys(wires, t
     assert wires[2]("get", f"{tag}done") == b"$1\r\n1\r\n"
 
 
+def test_keys_that_are_fetched_in_vain_do_not_count_towards_a_limit(wires):
+    for number in range(101, 119):
+        assert wires[0]("set", f"p:{number}", "x" * 2_000_000) == OK
+    script = """for i = 1, 100 do redis.call('get', 'p:' .. i) end
+        local bytes = 0
+        for _, key in ipairs(ARGV) do bytes = bytes + #redis.call('get', key) end
+        return bytes"""
+    for key in "abcdef":
+        assert wires[0]("set", key, "x" * 2_000_000) == OK
+    assert wires[0]("eval", script, 0, *"abcdef") == b":12000000\r\n"
+
+
 LONG = "x" * (3 << 20)
 HALF = "x" * (1 << 19)
 REFUSALS = {
@@ -63,6 +75,7 @@ REFUSALS = {
     "transaction": ("transaction-size", [["multi"], *[["set", "k", HALF]] * 32, ["exec"]]),
     "written rows": ("transaction-size", [
         ["multi"], *(["setrange", key, 1_000_000, "x"] for key in range(18)), ["exec"]]),
+    "keys": ("transaction-size", [["multi"], *(["incr", key] for key in range(131_073)), ["exec"]]),
     "watched keys": ("transaction-size", [["watch", *range(131_073)]]),
     "writes of a script": ("transaction-size", [
         ["eval", "for i = 1, 33 do redis.call('set', 'k', ARGV[1]) end", 0, HALF]]),
