@@ -148,7 +148,7 @@ def test_a_stale_read_says_how_stale(node: Node) -> None:
     ("PUT", "/v1/keys/kept", b"x" * (20 << 20), {}, 413),
     ("PUT", "/v1/keys/kept", None, {"Content-Length": "99999999"}, 413),
     ("PUT", "/v1/keys/kept", b"200001\r\n", {"Transfer-Encoding": "chunked"}, 413),
-    ("PUT", "/v1/keys/kept", None, {"Content-Length": "2000000", "Expect": "100-continue"}, 413),
+    ("PUT", "/v1/keys/kept", None, {"Content-Length": "3000000", "Expect": "100-continue"}, 413),
     ("PUT", "/v1/keys/kept", b"1\r\nxx\r\n", {"Transfer-Encoding": "chunked"}, 400),
     ("DELETE", "/v1/keys/kept", None, {"Content-Length": "1"}, 400),
     ("PUT", "/v1/keys/kept?ttl=%ff", b"x", {}, 400),

@@ -150,7 +150,7 @@ def test_moved_leads_to_no_loop_while_the_leader_changes(
 
 
 def test_a_command_beyond_the_limits_fails_alone(wire: Wire) -> None:
-    replies = wire.pipeline([["incr", "k"], ["set", "k", "v" * (2 << 20)], ["set", "", 1],
+    replies = wire.pipeline([["incr", "k"], ["set", "k", "v" * (3 << 20)], ["set", "", 1],
                              ["set", "k", "v" * (9 << 20)], ["setrange", "k", 1 << 30, 1],
                              ["incr", "k"]])
     assert [reply[:2] for reply in replies] == [b":1", b"-E", b"-E", b"-E", b"-E", b":2"]

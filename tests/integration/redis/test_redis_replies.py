@@ -278,7 +278,7 @@ def test_a_command_that_is_too_large_changes_nothing(ports: list[int]) -> None:
     for line in "smembers {t}s", "zrange {t}z 0 -1", "sort_ro {t}s alpha":
         assert ours(*line.split()).startswith(b"-ERR the reply exceeds"), line
     assert b"32 MiB" in ours("sunionstore", "{t}z", *["{t}s"] * 4)
-    assert b"max-value-size" in ours("xadd", "x", "*", *large[:2])
+    assert b"max-value-size" in ours("xadd", "x", "*", *large[:4])
     assert ours.pipeline([["scard", "{t}s"], ["zcard", "{t}z"], ["exists", "x"]]) == [
         b":11\r\n", b":11\r\n", b":0\r\n"]
 

@@ -177,14 +177,14 @@ def test_workers_take_each_job_of_a_busy_queue_once(wires: list[Wire]) -> None:
 def test_a_long_list_moves_by_elements_but_needs_a_hash_tag_to_move_whole(
         wires: list[Wire]) -> None:
     wire = wires[0]
-    for _ in range(3):
+    for _ in range(11):
         wire("rpush", "a", *["v" * 2000] * 800)
     wire("rpush", "a", "last")
     assert wire("rpoplpush", "a", "b") == b"$4\r\nlast\r\n"
     assert b"hash tag" in wire("rename", "a", "b")
     assert b"hash tag" in wire("eval", CALL, 0, "copy", "a", "c")
     assert wire("eval", CALL, 0, "rename", "a", "{a}new") == OK
-    assert wire.transaction(["llen", "{a}new"], ["llen", "b"]) == integers(2400, 1)
+    assert wire.transaction(["llen", "{a}new"], ["llen", "b"]) == integers(8800, 1)
 
 
 def test_a_script_commits_the_random_choices_that_it_has_seen(wires: list[Wire]) -> None:
