@@ -190,7 +190,7 @@ class NodeImpl final : public Node, public ClusterJoin::Listener {
   bool ShouldIgnore(NodeId from, const raft::Message& message);
   // Hands one item of a peer's message to the part that it is for (node_peers.cc).
   void Deliver(NodeId from, PeerItem item);
-  // The same for what peers exchange about their clocks, disks and logs.
+  // The same for what peers exchange about their clocks, disks, logs and load.
   void DeliverReading(NodeId from, const PeerItem& item);
 
   NodeOptions options_;

@@ -346,8 +346,6 @@ void NodeImpl::Deliver(NodeId from, PeerItem item) {
       replica->scrubber().OnVerdict(from, *verdict);
   } else if (auto* limit = std::get_if<WriteLimit>(&item)) {
     if (Replica* replica = addressee_of(*limit)) replica->requests().writes().OnWriteLimit(*limit);
-  } else if (auto* notice = std::get_if<LargeTxnNotice>(&item)) {
-    OnLargeTxn(*notice);
   } else if (auto* report = std::get_if<MetadataReport>(&item)) {
     // The balancer takes a node without reports for down, and gives it nothing.
     if (!transport_.avoided().contains(from)) metadata_->OnReport(from, std::move(*report));
@@ -381,6 +379,8 @@ void NodeImpl::DeliverReading(NodeId from, const PeerItem& item) {
     state_.disk_health.OnReport(from, *disk, env_.clock.Now());
   } else if (const auto* progress = std::get_if<ProgressReport>(&item)) {
     join_->OnProgress(from, *progress);
+  } else if (const auto* notice = std::get_if<LargeTxnNotice>(&item)) {
+    OnLargeTxn(*notice);
   }
 }
 

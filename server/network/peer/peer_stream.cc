@@ -24,7 +24,9 @@ class Stream : public PeerStream, public std::enable_shared_from_this<Stream> {
         pulse_(std::move(pulse)),
         events_(std::move(events)),
         stub_(peer_wire::PeerService::NewStub(DialPeer(environment, target, peer))),
-        queue_(environment.options.max_queued_bytes[static_cast<int>(channel)]) {
+        // The entry of a large transaction may exceed a small queue, and its shard depends on it.
+        queue_(environment.options.max_queued_bytes[static_cast<int>(channel)],
+               /*takes_any_size=*/channel == node::PeerChannel::kAppend) {
     request_.set_hello(std::move(hello));
     request_.set_channel(static_cast<uint32_t>(channel));
   }

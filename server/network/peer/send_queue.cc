@@ -8,8 +8,7 @@
 namespace flotilla::server {
 
 bool SendQueue::Push(std::string message) {
-  // The entry of a large transaction may exceed a small queue, and its shard needs it to go on.
-  if (bytes_ + std::min(message.size(), max_bytes_ / 2) > max_bytes_) return false;
+  if (bytes_ + std::min(message.size(), most_counted_) > max_bytes_) return false;
   bytes_ += message.size();
   messages_.push_back(std::move(message));
   return true;

@@ -24,9 +24,11 @@ class SendQueue {
   // Smaller pieces of a message are not worth a request.
   static constexpr size_t kPieceBytes = 32 << 10;
 
-  explicit SendQueue(size_t max_bytes) : max_bytes_(max_bytes) {}
+  // With `takes_any_size`, every message fits while the queue is at most half full.
+  explicit SendQueue(size_t max_bytes, bool takes_any_size = false)
+      : max_bytes_(max_bytes), most_counted_(takes_any_size ? max_bytes / 2 : SIZE_MAX) {}
 
-  // False when it does not fit. A message of any size fits while the queue is at most half full.
+  // False when it does not fit.
   bool Push(std::string message);
   // Sets whether the peer answers questions. If it does, the queue asks at once to measure the
   // round trip. Otherwise the window is unknown and the queue sends everything.
@@ -45,6 +47,7 @@ class SendQueue {
   bool Take(size_t room, internal::v1::StreamRequest& request);
 
   const size_t max_bytes_;
+  const size_t most_counted_;  // of a message, when it is admitted
   std::deque<std::string> messages_;
   size_t bytes_ = 0;  // the unsent bytes in messages_
   size_t sent_ = 0;   // the bytes of the first message that are already sent

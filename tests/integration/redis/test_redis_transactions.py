@@ -137,6 +137,6 @@ def test_a_grpc_call_whose_replies_do_not_fit_writes_nothing(
 
 
 def test_a_transaction_beyond_the_size_limit_writes_nothing(wires: list[Wire]) -> None:
-    reply = wires[0].transaction(*(["set", key, "v" * 900_000] for key in "abcdef"))
+    reply = wires[0].transaction(*(["set", key, "v" * 900_000] for key in range(20)))
     assert reply.startswith((b"-ERR", b"-EXECABORT"))
     assert wires[1]("dbsize") == b":0\r\n"

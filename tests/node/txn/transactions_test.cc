@@ -584,15 +584,12 @@ TEST_F(NodeTransactions, ALeaderMayBeSilentForLongerWhileALargeTransactionRuns) 
   const auto survives_silence = [this] {
     const uint64_t leader = rig_.LeaderOf();
     const Duration until = rig_.world().now() + std::chrono::milliseconds(400);
-    for (const uint64_t other : {1, 2, 3}) {
-      if (other != leader) rig_.network().Clog(leader, other, until);
-    }
+    for (const uint64_t step : {0, 1}) rig_.network().Clog(leader, (leader + step) % 3 + 1, until);
     Pass(std::chrono::milliseconds(600));
     return rig_.LeaderOf() == leader;
   };
   kv::BeginTxn large;
-  for (int shard = 0; shard < kShards; ++shard)
-    large.body.operations.emplace_back(kv::Put{KeyIn(shard), std::string(300'000, 'v')});
+  large.body.operations.assign(2, kv::Put{KeyIn(0), std::string(600'000, 'v')});
   ASSERT_TRUE(rig_.Write(1, {.operation = large}).error.ok());
   EXPECT_TRUE(survives_silence());
   Pass(std::chrono::seconds(2));

@@ -19,6 +19,7 @@ struct PausingScript {
       : input{user}, evaluation(context, jobs, input) {
     Job& job = *jobs.emplace_back(std::make_unique<Job>());
     job.limits = &*context.limits;
+    job.may_be_large = true;
     job.steps = {
         {.kind = Step::Kind::kScript,
          .script = std::make_shared<lua::Script>(lua::Script::FromSource(source).value())}};

@@ -50,7 +50,7 @@ TEST_F(SendQueueTest, RefusesWhatDoesNotFit) {
 }
 
 TEST_F(SendQueueTest, TakesOneMessageThatIsLargerThanTheQueue) {
-  SendQueue queue(10);
+  SendQueue queue(10, /*takes_any_size=*/true);
   EXPECT_TRUE(queue.Push("12345"));
   EXPECT_TRUE(queue.Push(std::string(20, 'a')));
   EXPECT_FALSE(queue.Push(std::string(20, 'a')));
