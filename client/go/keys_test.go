@@ -39,7 +39,7 @@ func TestKeysRefuseBadInput(t *testing.T) {
 	for _, err := range []error{
 		errorOf(c.Put(ctx, "", nil)),
 		errorOf(c.Put(ctx, strings.Repeat("k", 5000), nil)),
-		errorOf(c.Put(ctx, "k", make([]byte, 2<<20))),
+		errorOf(c.Put(ctx, "k", make([]byte, 3<<20))),
 		errorOf(c.Put(ctx, "k", make([]byte, 17<<20))),
 		errorOf(c.Batch(ctx, OpPut("k", nil, TTL(-1)))),
 		errorOf(c.Batch(ctx, Op{})),
