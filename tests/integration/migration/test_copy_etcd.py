@@ -52,7 +52,7 @@ def test_leases_compaction_and_a_replaced_store(etcd_program: pathlib.Path, tmp_
 
         follow()
         source.call("kv/put", key=b"app/lock", lease=lease)
-        source.write({b"app/new": Row(b"1"), b"app/big": Row(b"x" * (2**21 + 1))})
+        source.write({b"app/new": Row(b"1"), b"app/" + b"k" * 4096: Row(b"too long")})
         source.write({b"app0": Row(b"the newest revision is outside the prefix")})
         notes = follow()
         assert "app/lock\tattached to a lease" in notes and "missed" not in notes

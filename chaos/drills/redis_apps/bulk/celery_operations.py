@@ -10,6 +10,8 @@ import redis
 
 from chaos.drills.redis_apps.bulk.reporting import report
 
+# This program needs quadratic time for a chord, also with Redis.
+CHORD_TASKS = 200
 PAGES = 40
 PAGE_BYTES = 25_000
 
@@ -37,10 +39,9 @@ def main(url: str, jobs: int) -> None:
         report(name, count, lambda: sums.append(celery.chord(header)(total_task.s()).get(500)),
                lambda: sums[0] // size)
 
-    with celery.contrib.testing.worker.start_worker(app, pool="threads", concurrency=16,
-                                                    perform_ping_check=False):
+    with celery.contrib.testing.worker.start_worker(app, perform_ping_check=False):
         chord("chord of large results", PAGES, PAGE_BYTES)
-        chord("depend on all", jobs, 1)
+        chord("depend on all", min(jobs, CHORD_TASKS), 1)
 
     page_task.delay(1)
     message = store.lindex("bulk", 0)

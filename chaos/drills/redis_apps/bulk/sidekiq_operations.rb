@@ -20,7 +20,8 @@ def push(options = {})
 end
 
 (1..3).each { |part| report("enqueue", part * JOBS) { push } }
-push("at" => Time.now.to_f + 3600)
+# Sidekiq needs quadratic time for jobs that have one and the same time.
+push("at" => (1..JOBS).map { |number| Time.now.to_f + 3600 + number })
 later = Sidekiq::ScheduledSet.new
 report("retry", 4 * JOBS) { later.each(&:add_to_queue) while later.size > 0 }
 push("at" => 1.0)
