@@ -16,6 +16,7 @@ from chaos.clusters.grpc_cluster import ONE_SHARD, GrpcCluster
 from chaos.clusters.processes import wait_until
 from chaos.clusters.python_api import SOURCE
 from prometheus import Prometheus
+from resp import add_redis_ports
 from shell import Shell
 from web import call
 
@@ -42,6 +43,7 @@ def scraper(program: pathlib.Path,
     """Scrapes three nodes over TLS with a token, as docs/monitoring.md tells."""
     folder = tmp_path_factory.mktemp("scraped")
     cluster = GrpcCluster(program, folder, flags=(f"--tls.dir={folder}/certs", "--tls.mode=accept"))
+    add_redis_ports(cluster)
     shell = Shell(program, cluster.nodes[0], folder)
     shell.run("flotilla cert ca && flotilla cert client root && "
               "for n in 1 2 3; do flotilla cert node $n 127.0.0.1; done")

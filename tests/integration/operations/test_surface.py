@@ -102,9 +102,9 @@ def manual(page):
     return (SOURCE / "docs" / page).read_text()
 
 
-def test_every_metric_is_documented_and_every_documented_metric_exists(shared_cluster):
+def test_every_metric_is_documented_and_every_documented_metric_exists(redis_cluster):
     exposed = set()
-    for node in shared_cluster.nodes:
+    for node in redis_cluster.nodes:
         exposed |= families_of(node.get_page("/metrics")[1])
     documented = set(re.findall(r"^\| `((?:flotilla|process)_\w+)", manual("metrics.md"),
                                 re.MULTILINE))
