@@ -2,6 +2,8 @@
 
 #include <algorithm>
 #include <iterator>
+#include <numeric>
+#include <span>
 #include <utility>
 
 #include "base/check.h"
@@ -17,6 +19,17 @@ namespace {
 uint64_t EntryBytesOf(const storage::Log& log, ShardId shard) {
   const std::optional<storage::RecalledGroup> kept = log.Recall(shard);
   return kept.has_value() ? kept->entry_bytes : 0;
+}
+
+// Returns the groups that pin the older half of the closed segments. The log releases its segments
+// in order. So while the first group cannot leave, the others must not move again and again: each
+// move would fill a new segment and free none.
+std::span<const ShardId> PinningOlderHalf(const storage::Log& log,
+                                          std::span<const ShardId> pinning) {
+  if (pinning.empty()) return {};
+  const uint64_t middle = std::midpoint(log.BytesBefore(pinning[0]), log.Status().closed_bytes);
+  const auto is_older = [&](ShardId shard) { return log.BytesBefore(shard) < middle; };
+  return {pinning.begin(), std::ranges::partition_point(pinning, is_older)};
 }
 
 }  // namespace
@@ -323,8 +336,9 @@ void ReplicaTable::SaveLogSpace() {
   if (log.closed_bytes <= (log.disk_full ? 0 : few_bytes)) return;
   // Rewriting the records of the other groups would only use up the last space.
   const std::vector<ShardId> pinning = context_.log.GroupsPinningClosed();
+  const std::span<const ShardId> older = PinningOlderHalf(context_.log, pinning);
   RewriteFailed(pinning, log.closed_bytes);
-  for (const ShardId shard : pinning) ShrinkLogOf(shard);
+  for (const ShardId shard : older) ShrinkLogOf(shard);
 }
 
 // A failed replica cannot flush, so all its entries must be written again.
@@ -339,11 +353,13 @@ void ReplicaTable::RewriteFailed(const std::vector<ShardId>& pinning, uint64_t c
   const size_t all_failed = failed_.size() + std::ranges::count_if(running_, [](const auto& each) {
                               return each.second->HasFailed();
                             });
-  const auto is_large = [&](ShardId shard) {
-    return EntryBytesOf(context_.log, shard) > kFewEntryBytes / all_failed;
+  const std::span<const ShardId> older = PinningOlderHalf(context_.log, pinning);
+  const auto stays = [&](ShardId shard) {
+    return EntryBytesOf(context_.log, shard) > kFewEntryBytes / all_failed ||
+           std::ranges::find(older, shard) == older.end();
   };
   const auto rest = chosen.begin() + CountWorthRewriting(pinning, closed_bytes);
-  chosen.erase(std::remove_if(rest, chosen.end(), is_large), chosen.end());
+  chosen.erase(std::remove_if(rest, chosen.end(), stays), chosen.end());
   failed_rewrites_ = chosen.size();
   for (const ShardId shard : chosen) {
     context_.log.Rewrite(shard, lifetime_.Guard([this] { --failed_rewrites_; }));
