@@ -162,8 +162,8 @@ bool LowDiskAdmission::KeepsUp(const raft::PeerProgress& peer) const {
          !peer.snapshot_pending && peer.match >= older_commit_;
 }
 
-bool LowDiskAdmission::TakeRoomToAppend(const raft::Message& message) {
-  const auto* const append = std::get_if<raft::AppendRequest>(&message.body);
+bool LowDiskAdmission::TakeRoomToAppend(raft::Message& message) {
+  auto* const append = std::get_if<raft::AppendRequest>(&message.body);
   const LogIndex last = shared_.core.last_index();
   if (append == nullptr || append->entries.empty() || append->entries.back().index <= last)
     return true;
@@ -171,8 +171,15 @@ bool LowDiskAdmission::TakeRoomToAppend(const raft::Message& message) {
   const storage::LogStatus log = context_.log.Status();
   const bool has_room =
       shared_.space.RoomForEntries() > 0 && !(log.disk_full && log.queued_bytes > 0);
-  // Entries of earlier terms can be committed, and so released, only with one of this term.
   if (!has_room && shared_.core.TermAt(last) == message.term) return false;
+  // Uncommitted entries of earlier terms can be committed, and so released, only with one of this
+  // term, which therefore passes without room. Other followers only exchange their position and
+  // the commit index with a new leader. They do so once, because it answers with the entries again.
+  if (!has_room && append->commit >= last) {
+    if (reported_term_ == message.term) return false;
+    if (shared_.core.TermAt(append->prev_index) == append->prev_term) reported_term_ = message.term;
+    std::erase_if(append->entries, [last](const raft::Entry& entry) { return entry.index > last; });
+  }
   for (const raft::Entry& entry : append->entries) shared_.space.OnAccepted(entry.ByteSize());
   return true;
 }

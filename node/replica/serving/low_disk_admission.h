@@ -35,8 +35,9 @@ class LowDiskAdmission {
   void Admit(PendingWrite write, kv::LazyCommand& command);
   // Returns the refusal if there is no room to write so many stored bytes again.
   std::optional<Error> TakeRoomToRewrite(uint64_t bytes);
-  // Returns false if a follower must drop the message. The leader sends its entries again.
-  bool TakeRoomToAppend(const raft::Message& message);
+  // Returns false if a follower must drop the message. It may also remove the message's last
+  // entries. In both cases the leader sends them again.
+  bool TakeRoomToAppend(raft::Message& message);
 
  private:
   // Whether this node, or every majority of the shard, lacks space. Refusal says which.
@@ -53,6 +54,8 @@ class LowDiskAdmission {
   const Queue queue_;
   const Read read_;
   bool was_full_ = false;
+  // The last term whose leader was told where this log ends, although no entry had room.
+  Term reported_term_;
   // This leader's commit index at the last two samples. Both are none on a follower.
   LogIndex older_commit_;
   LogIndex newer_commit_;
