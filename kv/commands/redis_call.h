@@ -20,9 +20,11 @@ using Words = std::vector<std::string>;
 // A call stops once it has read and written this much. The number is part of the log's meaning.
 inline constexpr uint64_t kHandledBytesMax = 64 << 20;
 
+// Each word of a request counts this much besides its text, because even an empty one takes memory.
+inline constexpr size_t kBytesPerWord = 8;
+
 // What a command counts towards the size of a transaction. It is at least its encoded size.
 inline size_t RequestBytesOf(const Words& words) {
-  constexpr size_t kBytesPerWord = 8;
   size_t bytes = 0;
   for (const std::string& word : words) bytes += kBytesPerWord + word.size();
   return bytes;

@@ -45,7 +45,7 @@ class Validator {
   void RequireAtomic() { is_atomic_ = true; }
   // Lifts the first of those two rules.
   void AllowAnySlots() { allows_any_slots_ = true; }
-  // Replaces the limit of the second.
+  // Keys and values together may have this size, instead of having to fit one command.
   void AllowTxnBytes(size_t bytes) { txn_bytes_ = bytes; }
   // Returns the first failure, as kInvalidArgument.
   absl::Status Finish();

@@ -15,8 +15,6 @@ namespace {
 
 constexpr size_t kLineBytesMax = 64 << 10;
 constexpr int64_t kBulkBytesMax = 512 << 20;
-// Even an empty word takes memory.
-constexpr size_t kBytesPerWord = 8;
 // The vector of words doubles as it grows.
 constexpr size_t kMemoryPerWord = 2 * sizeof(std::string);
 FLOTILLA_LIMIT(size_t, kIdleBufferBytes, 8 << 10, 16);
@@ -146,7 +144,7 @@ std::string RequestParser::ReadBulkHead(std::string_view line) {
     return "unauthenticated bulk length";
   bulk_left_ = size + 2;
   const bool was_too_large = command_bytes_ > command_bytes_max_;
-  command_bytes_ += size + kBytesPerWord;
+  command_bytes_ += size + kv::redis::kBytesPerWord;
   if (command_bytes_ > command_bytes_max_ && !was_too_large) {
     PassOver(Error("ERR the command exceeds " + std::to_string(command_bytes_max_) +
                    " bytes (max-command-size)"));

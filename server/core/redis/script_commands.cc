@@ -183,6 +183,7 @@ void RunJob(Client& client, std::vector<scripts::Step> steps,
     }
     done(std::move(result));
   };
+  job->may_be_large = client.service.TxnsMayBeLarge();
   client.service.jobs.Run(std::move(job));
 }
 

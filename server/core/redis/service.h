@@ -69,7 +69,7 @@ struct ServiceOptions {
   InputBudget* input = nullptr;         // outlives the service; null: the service has its own
   SequenceSource* sequences = nullptr;  // as in scripts::JobRunner::Options
   lua::ScriptLimits script_limits{};
-  MetricsRegistry* metrics = nullptr;  // as `input`
+  MetricsRegistry* metrics = nullptr;  // outlives the service; null: the service has its own
 };
 
 struct Client;

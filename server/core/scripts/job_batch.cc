@@ -181,11 +181,12 @@ void JobBatch::Read(Caller reader, const std::vector<kv::redis::KeyToCopy>& keys
       });
 }
 
+bool JobBatch::ReadsAhead() { return is_answering_ && evaluation_->question()->is_optional; }
+
 bool JobBatch::OnSlotRead(size_t first, node::ReadReply reply) {
   node::Error& error = reading_->error;
   if (error.ok()) error = std::move(reply.error);
-  const bool is_guess = is_answering_ && evaluation_->question()->is_optional;
-  const size_t room = is_guess ? size_t{kGuessedBytesLimit} : kCopiedBytesLimit - copied_bytes_;
+  const size_t room = ReadsAhead() ? size_t{kGuessedBytesLimit} : kCopiedBytesLimit - copied_bytes_;
   for (std::optional<kv::Row>& row : reply.result.rows) {
     reading_->bytes += row->value.size();
     if (error.ok() && reading_->bytes > room) error = TooMuchData();
@@ -197,8 +198,7 @@ bool JobBatch::OnSlotRead(size_t first, node::ReadReply reply) {
 
 void JobBatch::OnRead() {
   const std::shared_ptr<Reading> reading = std::move(reading_);
-  const bool is_guess = is_answering_ && evaluation_->question()->is_optional;
-  if (reading->error.ok() && !is_guess) copied_bytes_ += reading->bytes;
+  if (reading->error.ok() && !ReadsAhead()) copied_bytes_ += reading->bytes;
   reading->done(std::move(reading->error), std::move(reading->copies));
 }
 

@@ -83,6 +83,8 @@ class JobBatch {
   void ReadInput();
   void OnInputError(node::Error error);
   void Read(Caller reader, const std::vector<kv::redis::KeyToCopy>& keys, OnCopies done);
+  // Whether the keys being read are ones that the script has not asked for yet.
+  bool ReadsAhead();
   // Returns false after an error.
   bool OnSlotRead(size_t first, node::ReadReply reply);
   void OnRead();

@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "base/limit.h"
-#include "kv/cluster_version.h"
 #include "kv/commands/validator.h"
 #include "kv/redis/commands.h"
 #include "node/api/errors.h"
@@ -81,8 +80,6 @@ JobRunner::JobRunner(ShardCaller& shards, const CallPolicy& policy, const Option
 
 void JobRunner::Run(std::unique_ptr<Job> job) {
   job->limits = &*limits_;
-  job->may_be_large =
-      context_.shards.gateway().node().cluster_version() >= kv::kVersionWithLargeTxns;
   job->keys = KeysOfJob(*job, *job->limits);
   std::vector<sharding::Slot> slots = SlotsOfQueue(*job);
   const MonoTime now = context_.shards.gateway().clock().Now();
