@@ -16,6 +16,8 @@ from resp import Wire, add_redis_ports, encode
 from shell import Shell
 
 OK = b"+OK\r\n"
+# Each waits for a sync of its own, so even the smallest socket buffer holds seconds of them.
+TRANSACTION = encode("multi") + encode("incr", "count") + encode("exec")
 
 
 @pytest.fixture
@@ -65,14 +67,13 @@ def test_the_long_pipeline_of_a_client_that_has_gone_ends(cluster: GrpcCluster) 
     (node,) = cluster.nodes
     with socket.create_connection(("127.0.0.1", node.redis_port), timeout=1) as gone:
         with pytest.raises(TimeoutError):
-            gone.sendall(encode("set", "key", "v" * 100) * 1_000_000)
+            gone.sendall(TRANSACTION * 1_000_000)
     wait_until(lambda: "the client has gone" in node.log.read_text(), "the node drops it")
 
 
 def test_the_short_pipeline_of_a_client_that_has_gone_runs_whole(cluster: GrpcCluster) -> None:
     (node,) = cluster.nodes
-    transaction = encode("multi") + encode("incr", "count") + encode("exec")
     with socket.create_connection(("127.0.0.1", node.redis_port)) as gone:
-        gone.sendall(transaction * 600)
+        gone.sendall(TRANSACTION * 600)
     wire = Wire(node.redis_port)
     wait_until(lambda: wire("get", "count") == b"$3\r\n600\r\n", "all commands have run")
