@@ -132,8 +132,10 @@ class Catalogue:
         left_out = () if is_whole else NOT_IN_MAKE_TEST
         binaries = {binary: label for binary, label in gtest_binaries("release", LABELS).items()
                     if is_whole or binary.name != "scenarios_test"}
+        # Its nodes and workloads need both cores, so no other job starts beside it.
         chaos = Job("chaos", "make chaos", ["scripts/run", "chaos"], Result.ONE_TEST,
-                    needs=[self.everything], seconds_max=DRILL_SECONDS_MAX, may_skip=True,
+                    slots=SLOTS[Lane.FOREGROUND], needs=[self.everything],
+                    seconds_max=DRILL_SECONDS_MAX, may_skip=True,
                     environment={"MINUTES": "0.7", "SEED": "1", "REPORTS": str(self.scratch),
                                  "FAULTS": "kill: leader,partition: leader,pause,transfer"})
         # A larger file tends to take longer, and should not be the last to start. A job has its
