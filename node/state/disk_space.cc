@@ -22,6 +22,8 @@ FLOTILLA_LIMIT(uint64_t, kPartsToWait, 8, 2);
 
 // Compactions write tables of about this size.
 FLOTILLA_LIMIT(uint64_t, kBytesPerTable, 4 << 20, 64 << 10);
+// However little a replica flushes, it takes blocks for tables, its MANIFEST and log records.
+FLOTILLA_LIMIT(uint64_t, kOverheadBytesPerReplica, 16 << 10, 4 << 10);
 
 // A replica flushes up to four tables before it compacts them.
 uint64_t UsualInodeReserve(const SpaceNeeds& needs) { return 32 + 4 * needs.replicas; }
@@ -31,15 +33,18 @@ uint64_t BytesToFlush(const SpaceNeeds& needs) {
   return needs.unflushed_bytes + needs.unflushed_bytes / 4;
 }
 
+// A compaction writes the largest table again, together with the tables that it overlaps.
+uint64_t BytesToCompact(const SpaceNeeds& needs) { return 2 * needs.largest_table_bytes; }
+
 }  // namespace
 
-// A compaction writes the largest table again, together with the tables that it overlaps.
 uint64_t DiskSpace::ExtraReserve(const SpaceNeeds& needs, MonoTime now) {
   if (now >= period_began_ + kReservePeriod) {
     period_began_ = now;
     earlier_peak_bytes_ = std::exchange(peak_bytes_, 0);
   }
-  const uint64_t needed = BytesToFlush(needs) + 2 * needs.largest_table_bytes + needs.shared_bytes;
+  const uint64_t needed = BytesToFlush(needs) + BytesToCompact(needs) + needs.shared_bytes +
+                          needs.replicas * kOverheadBytesPerReplica;
   // It grows ahead of the need, because each growth costs a sync.
   const uint64_t extra = Beyond(needed, limits().CoveredByReserve());
   if (extra > std::max(peak_bytes_, earlier_peak_bytes_)) peak_bytes_ = extra + extra / 8;
@@ -87,6 +92,7 @@ void DiskSpace::OnChecked(const SpaceReading& reading, const SpaceNeeds& needs) 
   // still pass, because the flush leaves out the rows that they delete.
   const uint64_t room = Beyond(usable_bytes_, limits().tables);
   room_after_flushes_ = Beyond(room, BytesToFlush(needs));
+  bytes_to_compact_ = BytesToCompact(needs);
   backlog_limit_ = std::max({room_after_flushes_ / 4, room / 16, uint64_t{kLeastBacklogBytes}});
 }
 
@@ -171,7 +177,13 @@ void ReplicaSpace::OnReleased(uint64_t log_bytes, uint64_t unflushed_bytes) {
 }
 
 bool ReplicaSpace::ShouldCompactTombstones() const {
-  return ExceedsPartOfRoom(tombstone_bytes_, node_.tombstone_bytes_, kPartsToCompact);
+  return MustFlushInTurn() ||
+         ExceedsPartOfRoom(tombstone_bytes_, node_.tombstone_bytes_, kPartsToCompact);
+}
+
+bool ReplicaSpace::MustFlushInTurn() const {
+  return node_.is_low_ && IsWorthCompacting(tombstone_bytes_) &&
+         node_.room_after_flushes_ < node_.unchecked_bytes_ + node_.bytes_to_compact_;
 }
 
 bool ReplicaSpace::MustAwaitCompaction() const {
@@ -189,9 +201,13 @@ void ReplicaSpace::OnCompacted(uint64_t tombstone_bytes, bool are_held) {
 
 void ReplicaSpace::OnHoldEnded() { SetTombstones(tombstone_bytes_ + held_bytes_, 0); }
 
+// A megabyte in each of many shards could fill a small reserve.
+bool ReplicaSpace::IsWorthCompacting(uint64_t tombstone_bytes) const {
+  return tombstone_bytes >= kFewTombstoneBytes / (node_.is_low_ ? 16 : 1);
+}
+
 bool ReplicaSpace::ExceedsPartOfRoom(uint64_t own_bytes, uint64_t all_bytes, uint64_t parts) const {
-  // A megabyte in each of many shards could fill a small reserve.
-  if (own_bytes < kFewTombstoneBytes / (node_.is_low_ ? 16 : 1)) return false;
+  if (!IsWorthCompacting(own_bytes)) return false;
   const uint64_t limit = node_.TightRoom().value_or(UINT64_MAX) / parts;
   return all_bytes > limit && own_bytes > limit / node_.replicas_;
 }

@@ -88,6 +88,7 @@ class DiskSpace {
   uint64_t room_to_rewrite_ = 0;
   uint64_t rewritten_bytes_ = 0;
   uint64_t room_after_flushes_ = 0;
+  uint64_t bytes_to_compact_ = 0;
   uint64_t backlog_limit_ = 0;
   // The entries and rows since the last check, and how many a disk that is not low may take.
   uint64_t unchecked_bytes_ = 0;
@@ -134,6 +135,9 @@ class ReplicaSpace {
   // The tombstones that the replica has written to a tight disk, and has yet to compact.
   uint64_t tombstone_bytes() const { return tombstone_bytes_; }
   bool ShouldCompactTombstones() const;
+  // Whether the replica must leave its flush to that compaction. If all replicas flushed their
+  // tombstones first, none would have room to compact them.
+  bool MustFlushInTurn() const;
   // Whether further entries must wait for that compaction before they are applied.
   bool MustAwaitCompaction() const;
   // A compaction has dealt with so many. `are_held`: a view or a checkpoint still has their rows.
@@ -145,6 +149,7 @@ class ReplicaSpace {
 
  private:
   uint64_t RoomForBacklog() const;
+  bool IsWorthCompacting(uint64_t tombstone_bytes) const;
   bool ExceedsPartOfRoom(uint64_t own_bytes, uint64_t all_bytes, uint64_t parts) const;
   void SetBacklog(uint64_t log_bytes, uint64_t unflushed_bytes);
   void SetTombstones(uint64_t bytes, uint64_t held_bytes);

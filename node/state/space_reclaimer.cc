@@ -124,7 +124,9 @@ void SpaceReclaimer::BeginStep() {
           const Duration took = clock_.Now() - began;
           if (is_first) pass->measuring = took;
           Pause(hurries_ ? Duration::zero() : std::min(kPause * took, kLongestReclaimPause));
-          if (!pass->end.has_value()) return queue_.push_back(pass);
+          // A pass flushes before it frees anything, so on a full disk one ends before the next.
+          if (!pass->end.has_value())
+            return pass->limit.takes_all ? queue_.push_front(pass) : queue_.push_back(pass);
           pass->done(
               {*pass->end, pass->measuring, pass->after ? pass->after : pass->before, pass->slots});
         });

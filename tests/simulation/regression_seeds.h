@@ -78,6 +78,9 @@ inline constexpr RegressionSeed kCoordinationRegressions[] = {
 inline constexpr RegressionSeed kSpaceRegressions[] = {
     {108, "each replica of a full follower took a whole message, and the log could not write them"},
     {443, "a new leader's uncommitted deletes used up the reserves of its full followers"},
+    {31, "a full follower took its backlog from a new leader, and moved its log records endlessly"},
+    {223, "32 shards flushed their tombstones at once, and none had room to compact them"},
+    {1567, "the tables and MANIFEST records of many small flushes used up the reserve"},
 };
 
 inline constexpr RegressionSeed kTransactionRegressions[] = {
