@@ -1,6 +1,7 @@
 #include "node/replica_table.h"
 
 #include <algorithm>
+#include <functional>
 #include <iterator>
 #include <numeric>
 #include <span>
@@ -19,6 +20,22 @@ namespace {
 uint64_t EntryBytesOf(const storage::Log& log, ShardId shard) {
   const std::optional<storage::RecalledGroup> kept = log.Recall(shard);
   return kept.has_value() ? kept->entry_bytes : 0;
+}
+
+// The budget spares tiny memtables, but many of them can outgrow the disk's reserve. Returns the
+// largest ones, so that the others stay within `limit`.
+std::vector<ShardId> LargestBeyond(std::vector<Unflushed> shards, uint64_t limit) {
+  uint64_t total = 0;
+  for (const Unflushed& each : shards) total += each.is_behind ? 0 : each.bytes;
+  if (total <= limit) return {};
+  std::ranges::stable_sort(shards, std::greater(), &Unflushed::bytes);
+  std::vector<ShardId> chosen;
+  for (const Unflushed& each : shards) {
+    if (each.is_behind || total <= limit) continue;
+    chosen.push_back(each.shard);
+    total -= each.bytes;
+  }
+  return chosen;
 }
 
 // Returns the groups that pin the older half of the closed segments. The log releases its segments
@@ -310,9 +327,12 @@ void ReplicaTable::KeepMemoryBudgets() {
     shards.push_back(replica->trimmer().Flushable());
   }
   const uint64_t budget = UsableMemtableBudget(context_.options, context_.space.free_bytes());
-  for (const ShardId shard : ShardsToFlush(std::move(shards), budget, context_.options.node)) {
-    Find(shard)->trimmer().RequestFlush();
+  std::vector<ShardId> chosen = ShardsToFlush(shards, budget, context_.options.node);
+  if (chosen.empty()) {
+    const uint64_t by_disk = context_.options.space.RoomForMemtables(context_.space.free_bytes());
+    chosen = LargestBeyond(std::move(shards), std::max(budget, by_disk));
   }
+  for (const ShardId shard : chosen) Find(shard)->trimmer().RequestFlush();
 }
 
 void ReplicaTable::ShrinkLogOf(ShardId shard) {

@@ -39,6 +39,20 @@ uint64_t SpaceToFlush(uint64_t unflushed_bytes) {
   return unflushed_bytes + unflushed_bytes / 4 + kFlushMarginBytes;
 }
 
+// A table's index repeats one key of each block, which can double the size of rows with long keys.
+// The margin of SpaceToFlush covers short ones.
+uint64_t IndexBytesOfLongKeys(const WriteBatch& batch) {
+  constexpr size_t kLongestShortKey = 256;
+  constexpr size_t kTableBlockBytes = 4096;
+  uint64_t bytes = 0;
+  for (const auto& [key, value] : batch.operations()) {
+    if (key.size() <= kLongestShortKey) continue;
+    const size_t row = key.size() + (value.has_value() ? value->size() : 0);
+    bytes += key.size() / ((kTableBlockBytes + row - 1) / row);
+  }
+  return bytes;
+}
+
 }  // namespace
 
 absl::StatusOr<std::unique_ptr<Engine>> LevelDBEngine::Open(const LevelDBOptions& options,
@@ -158,7 +172,7 @@ absl::Status LevelDBEngine::Write(const WriteBatch& batch, LogIndex applied) {
   const Memtable::Lookahead lookahead(batch);
   MutexLock writing(write_mu_);
   FLOTILLA_RETURN_IF_ERROR(WriteNow(*open, &rows));
-  RowsWritten(*open, applied, rows.ApproximateSize());
+  RowsWritten(*open, applied, rows.ApproximateSize() + IndexBytesOfLongKeys(batch));
   return absl::OkStatus();
 }
 
@@ -173,7 +187,7 @@ bool LevelDBEngine::WriteToMemory(const WriteBatch& batch, LogIndex applied) {
     leveldb::WriteBatch rows = RowsOf(batch, applied);
     const Memtable::Lookahead lookahead(batch);
     written = (*open)->db->Write({}, &rows).ok();
-    if (written) RowsWritten(**open, applied, rows.ApproximateSize());
+    if (written) RowsWritten(**open, applied, rows.ApproximateSize() + IndexBytesOfLongKeys(batch));
   }
   if (written) bytes_until_space_check_ -= batch.bytes();
   reclaim_mu_.Unlock();

@@ -284,6 +284,21 @@ TEST_P(EngineContract, ACheckpointNeverOverwrites) {
   EXPECT_EQ(engine->Checkpoint(world_->dir()).status().code(), absl::StatusCode::kAlreadyExists);
 }
 
+TEST_P(EngineContract, StatsForeseeTheSizeOfFlushedRowsWithLongKeys) {
+  const auto engine = Open();
+  Random random(1);
+  WriteBatch batch;
+  for (int row = 100; row < 200; ++row) {
+    std::string key(4000, 'x');
+    for (char& byte : key) byte = static_cast<char>(random.Next());
+    batch.Put(std::to_string(row) + key, std::string(100, 'v'));
+  }
+  Write(*engine, batch, 1);
+  const uint64_t foreseen = engine->Stats().bytes;
+  FlushAndAwait(*engine, 1);
+  EXPECT_LE(engine->Stats().bytes, foreseen + foreseen / 4);
+}
+
 TEST_P(EngineContract, StatsTellWhatIsNotDurableYet) {
   const auto engine = Open();
   EXPECT_EQ(engine->Stats().memtable_bytes, 0u);

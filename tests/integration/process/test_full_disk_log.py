@@ -1,6 +1,7 @@
 """The log of a node whose disk is full, also beside replicas that have failed."""
 
 import contextlib
+import os
 import shutil
 import time
 
@@ -34,6 +35,23 @@ def test_the_log_draws_on_the_reserve_after_large_writes(start_small: StartSmall
     for i in range(100):
         node.kv.Delete(api.kv.DeleteRequest(key=key(i)), timeout=10)
     assert not node.has_logged("log_disk_full")
+
+
+@as_root
+def test_the_reserve_covers_small_memtables_with_long_keys(start_small: StartSmall) -> None:
+    node, disk, port = start_small(200, "--shards=64")
+    wire, keys = Wire(port), [b"%05d" % i + os.urandom(2000) for i in range(24_000)]
+
+    def perform(commands: list[list[object]]) -> None:
+        wait_until(lambda: not any(reply.startswith(b"-") for reply in wire.pipeline(commands)),
+                   f"it takes each {commands[0][0]}")
+
+    for first in range(0, len(keys), 200):
+        perform([["set", one, os.urandom(100)] for one in keys[first:first + 200]])
+    fill(disk)
+    for first in range(0, len(keys), 200):
+        perform([["del", one] for one in keys[first:first + 200]])
+    perform([["set", "key", "value"]])
 
 
 @as_root
