@@ -5,7 +5,7 @@ from mutants import mutant
 GARBAGE = ("bytes of garbage",)
 OWNER = "node/state/disk_space.cc"
 ADMISSION = "node/replica/serving/low_disk_admission.cc"
-STUCK = ("liveness", "no write is refused")
+STUCK = ("liveness", "no write is refused", "has used up its reserve")
 
 MUTANTS = [
     mutant("tombstone_dropped_too_early", "LevelDB drops a tombstone that still hides a value.",
@@ -70,7 +70,7 @@ MUTANTS = [
     mutant("compactions_get_no_inodes", "The inodes in reserve ignore pending work.", OWNER,
            " + std::max(peak_bytes_, earlier_peak_bytes_) / kBytesPerTable", "", STUCK, "space"),
     mutant("follower_appends_without_room", "A follower's log takes the room of its flush.",
-           ADMISSION, "if (!has_room && shared_", "if (false && shared_", STUCK, "space"),
+           ADMISSION, "shared_.space.RoomForEntries() > 0 && ", "", STUCK, "space"),
     mutant("new_leader_fills_a_follower", "A full follower takes its backlog after an election.",
            ADMISSION, "if (!has_room && append->", "if (false && append->", STUCK, "space"),
     mutant("records_move_behind_a_stuck_shard", "Moves fill segments that cannot be released.",

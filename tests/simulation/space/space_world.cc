@@ -32,7 +32,8 @@ class SpaceWorld {
   explicit SpaceWorld(const RunRequest& request)
       : world_(request.seed),
         record_(world_, request.trace),
-        plan_(random_, /*many_shards=*/request.seed % 32 == 31) {}
+        plan_(random_, /*many_shards=*/request.seed % 32 == 31),
+        isolates_follower_(request.seed % 64 == 63) {}
 
   RunResult Run();
 
@@ -50,6 +51,7 @@ class SpaceWorld {
   void RefuseWritesOnOneDisk();
   void ReturnWithLittleRoom();
   void DeleteHalf();
+  void ReconnectFullFollower();
   void CutAllLinks(bool are_cut);
   void CutAllLinksSoon(int times);
   void CheckRecovery();
@@ -77,6 +79,8 @@ class SpaceWorld {
   RunRecord record_;
   Random random_ = world_.Stream("space");
   const SpacePlan plan_;
+  // A full follower misses all deletes, and new leaders then offer them to all its shards at once.
+  const bool isolates_follower_;
   const node::NodeOptions node_ = DrawScaledNode(plan_, random_);
   const storage::LevelDBOptions engine_ = ScaledEngine(node_);
   SimNetwork network_{world_, HostOptions().machines()};
@@ -344,13 +348,31 @@ void SpaceWorld::DeleteHalf() {
   for (size_t key = 0; key < keys_; key += 2)
     deletes.insert(deletes.end(), repeats ? 16 : 1, kv::Delete{KeyOf(key)});
   const bool kept_filling = is_filling_;
-  if (plan_.changes_leaders) CutAllLinksSoon(/*times=*/3);
+  if (isolates_follower_) {
+    network_.Isolate(1, kFilledNodes, true);
+  } else if (plan_.changes_leaders) {
+    CutAllLinksSoon(/*times=*/3);
+  }
   Perform("deletes", std::exchange(deletes, {}));
+  if (isolates_follower_) ReconnectFullFollower();
   is_filling_ = false;
   // The other program has taken what those deletes have freed.
   for (size_t key = 3; kept_filling && key < keys_; key += 2)
     deletes.emplace_back(kv::Delete{KeyOf(key)});
   Perform("further deletes", std::move(deletes));
+}
+
+// It must take its backlog no faster than it frees space, which leaves its log room for segments.
+void SpaceWorld::ReconnectFullFollower() {
+  SimDisk& disk = host_.machine(1).disk();
+  disk.SetCapacity(disk.UsedBytes());
+  CutAllLinks(true);
+  world_.RunFor(std::chrono::seconds(2));
+  CutAllLinks(false);
+  const bool was_log_full = record_.marks().contains("log.log_disk_full");
+  world_.RunFor(std::chrono::seconds(5));
+  if (!was_log_full && record_.marks().contains("log.log_disk_full"))
+    record_.Fail("a full follower's backlog has used up its reserve; " + DescribeDisks());
 }
 
 void SpaceWorld::CutAllLinks(bool are_cut) {
