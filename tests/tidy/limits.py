@@ -36,11 +36,10 @@ FIXED = {
         kTermsMax kCorrectedShardsMax""",
     "dictated by Redis, Lua or LevelDB": """
         kAlwaysGrantedBytes kBlockStartBytes kBulkBytesBeforeLogin kBulkBytesMax
-        kBytesHashedAsInRedis kLevel0BehindFiles kLevel0SlowdownFiles kLevel0StopFiles
-        kLevel0DueFiles kLevelCount
-        kFiberGuardBytes kFiberStackBytes kSmallStateBytes
-        kLineBytesMax kNodeBytes kPackDepthMax kQuotedBytesMax kSmallHash kWordsBeforeLogin
-        kEntriesTrimmedTogether kErrorBytes kSmallSet""",
+        kBytesHashedAsInRedis kEntriesTrimmedTogether kErrorBytes kFiberGuardBytes
+        kFiberStackBytes kLevel0BehindFiles kLevel0DueFiles kLevel0SlowdownFiles
+        kLevel0StopFiles kLevelCount kLineBytesMax kNodeBytes kPackDepthMax kQuotedBytesMax
+        kSmallHash kSmallSet kSmallStateBytes kTableBlockBytes kWordsBeforeLogin""",
     "users rely on it: a smaller one would refuse valid requests, or break a promise": """
         kAsSmallAsADelete kBytesOnLowDisk kCopiedBytesLimit kDebtMax kDefaultProgressInterval
         kCopiesMemoryLimit kEntryFieldsMax
@@ -70,14 +69,15 @@ FIXED = {
     "it only makes a thread sleep, and the simulator has none": """
         leveldb_env.kLongestPause leveldb_env.kStep""",
     "a cost, a weight or a ratio": """
-        kCallBytes kChecksPerLeftover kCostOfBadGuess kCreateBytes kCreditForGoodGuess kDoublings
-        kFrame kGrowthMax kHookIntervalMax kInstructionsPerCommand kLargestSidePercent
-        kLeastBytesPerFile kLookUpBytes kMemoryPerWord kOnOneHost kOperationBytes kPausePerTime
-        kPerRemoteByte kPerRemoteRead kRead kReservedMax kRestPerHold kRestPerShard kResultBytes
+        kCallBytes kChecksPerLeftover kContinuedPerSampled kCostOfBadGuess kCreateBytes
+        kCreditForGoodGuess kDoublings kFrame kGrowthMax kHookIntervalMax
+        kInstructionsPerCommand kLargestSidePercent kLeastBytesPerFile kLongestShortKey
+        kLookUpBytes kMemoryPerWord kOnOneHost kOperationBytes kPausePerTime kPerRemoteByte
+        kPerRemoteRead kRead kReservedMax kRestPerHold kRestPerShard kResultBytes
         kRetainedHookIntervalMin kScannedBytesPerHook kSchedulingDelaysPerSync kSessionTimeSteps
-        kShareOfTheWay kSlowDiskFactor kSteadyAfter kSteadySpans kStepBytes kStepLimitPerHoldLimit
-        kUsualStartBytes kUsualTables kWrite kWritesPerCheck compaction_plan.kMiB
-        skipped_rows.kGoldenRatio space_reclaimer.kPause kContinuedPerSampled""",
+        kShareOfTheWay kSlowDiskFactor kSteadyAfter kSteadySpans kStepBytes
+        kStepLimitPerHoldLimit kUsualStartBytes kUsualTables kWrite kWritesPerCheck
+        compaction_plan.kMiB skipped_rows.kGoldenRatio space_reclaimer.kPause""",
     "it only shapes a report for operators, which no simulated client asks for": """
         kDefaultHotKeys kMaxHotKeys kWorkPerSample kWorkPerStride key_sampler.kMaxBytes
         key_sampler.kMaxKeys key_sampler.kWindow""",
