@@ -445,8 +445,9 @@ bool SpaceWorld::Perform(const std::string& what, std::vector<kv::Operation> ope
   Duration give_up_at = world_.now() + std::chrono::minutes(1);
   while (!record_.failed() && progress->done < operations.size()) {
     const size_t done = progress->done;
-    // The first disk may be read-only, and its node may stop.
-    const auto at = static_cast<NodeIndex>(random_.Between(1, kFilledNodes - 1));
+    // The first disk may be read-only, and its node may stop. The second node may be isolated.
+    const auto at =
+        static_cast<NodeIndex>(random_.Between(isolates_follower_ ? 2 : 1, kFilledNodes - 1));
     for (; progress->in_flight < plan_.window && !progress->unsent.empty(); ++progress->in_flight) {
       ++sent_;
       node::WriteRequest request;
