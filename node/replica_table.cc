@@ -22,22 +22,6 @@ uint64_t EntryBytesOf(const storage::Log& log, ShardId shard) {
   return kept.has_value() ? kept->entry_bytes : 0;
 }
 
-// The budget spares tiny memtables, but many of them can outgrow the disk's reserve. Returns the
-// largest ones, so that the others stay within `limit`.
-std::vector<ShardId> LargestBeyond(std::vector<Unflushed> shards, uint64_t limit) {
-  uint64_t total = 0;
-  for (const Unflushed& each : shards) total += each.is_behind ? 0 : each.bytes;
-  if (total <= limit) return {};
-  std::ranges::stable_sort(shards, std::greater(), &Unflushed::bytes);
-  std::vector<ShardId> chosen;
-  for (const Unflushed& each : shards) {
-    if (each.is_behind || total <= limit) continue;
-    chosen.push_back(each.shard);
-    total -= each.bytes;
-  }
-  return chosen;
-}
-
 // Returns the groups that pin the older half of the closed segments. The log releases its segments
 // in order. So while the first group cannot leave, the others must not move again and again: each
 // move would fill a new segment and free none.
@@ -327,12 +311,9 @@ void ReplicaTable::KeepMemoryBudgets() {
     shards.push_back(replica->trimmer().Flushable());
   }
   const uint64_t budget = UsableMemtableBudget(context_.options, context_.space.free_bytes());
-  std::vector<ShardId> chosen = ShardsToFlush(shards, budget, context_.options.node);
-  if (chosen.empty()) {
-    const uint64_t by_disk = context_.options.space.RoomForMemtables(context_.space.free_bytes());
-    chosen = LargestBeyond(std::move(shards), std::max(budget, by_disk));
-  }
-  for (const ShardId shard : chosen) Find(shard)->trimmer().RequestFlush();
+  const uint64_t room = context_.options.space.RoomForMemtables(context_.space.free_bytes());
+  for (const ShardId shard : ShardsToFlush(std::move(shards), budget, context_.options.node, room))
+    Find(shard)->trimmer().RequestFlush();
 }
 
 void ReplicaTable::ShrinkLogOf(ShardId shard) {
@@ -357,12 +338,13 @@ void ReplicaTable::SaveLogSpace() {
   // Rewriting the records of the other groups would only use up the last space.
   const std::vector<ShardId> pinning = context_.log.GroupsPinningClosed();
   const std::span<const ShardId> older = PinningOlderHalf(context_.log, pinning);
-  RewriteFailed(pinning, log.closed_bytes);
+  RewriteFailed(pinning, older, log.closed_bytes);
   for (const ShardId shard : older) ShrinkLogOf(shard);
 }
 
 // A failed replica cannot flush, so all its entries must be written again.
-void ReplicaTable::RewriteFailed(const std::vector<ShardId>& pinning, uint64_t closed_bytes) {
+void ReplicaTable::RewriteFailed(const std::vector<ShardId>& pinning,
+                                 std::span<const ShardId> older, uint64_t closed_bytes) {
   if (failed_rewrites_ > 0) return;
   std::vector<ShardId> chosen;
   std::ranges::copy_if(pinning, std::back_inserter(chosen),
@@ -373,7 +355,6 @@ void ReplicaTable::RewriteFailed(const std::vector<ShardId>& pinning, uint64_t c
   const size_t all_failed = failed_.size() + std::ranges::count_if(running_, [](const auto& each) {
                               return each.second->HasFailed();
                             });
-  const std::span<const ShardId> older = PinningOlderHalf(context_.log, pinning);
   const auto stays = [&](ShardId shard) {
     return EntryBytesOf(context_.log, shard) > kFewEntryBytes / all_failed ||
            std::ranges::find(older, shard) == older.end();

@@ -121,7 +121,8 @@ class ReplicaTable {
   void PutOffReopening(ShardId shard);
   void WriteTombstone(ShardId shard, ReplicaId replica, const std::vector<Generation>& generations);
   void RemoveStates(ShardId shard, const std::vector<Generation>& generations);
-  void RewriteFailed(const std::vector<ShardId>& pinning, uint64_t closed_bytes);
+  void RewriteFailed(const std::vector<ShardId>& pinning, std::span<const ShardId> older,
+                     uint64_t closed_bytes);
   int CountWorthRewriting(const std::vector<ShardId>& pinning, uint64_t closed_bytes) const;
   bool WasRemoved(ShardId shard, ReplicaId replica) const;
   bool MayBecome(ShardId shard, ReplicaId replica) const;

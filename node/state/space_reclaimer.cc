@@ -124,7 +124,8 @@ void SpaceReclaimer::BeginStep() {
           const Duration took = clock_.Now() - began;
           if (is_first) pass->measuring = took;
           Pause(hurries_ ? Duration::zero() : std::min(kPause * took, kLongestReclaimPause));
-          // A pass flushes before it frees anything, so on a full disk one ends before the next.
+          // A pass begins with a flush, which takes space. On a full disk it therefore runs to its
+          // end, where it has freed space, before the pass of another shard begins.
           if (!pass->end.has_value())
             return pass->limit.takes_all ? queue_.push_front(pass) : queue_.push_back(pass);
           pass->done(

@@ -41,16 +41,12 @@ uint64_t SpaceToFlush(uint64_t unflushed_bytes) {
 
 // A table's index repeats one key of each block, which can double the size of rows with long keys.
 // The margin of SpaceToFlush covers short ones.
-uint64_t IndexBytesOfLongKeys(const WriteBatch& batch) {
+uint64_t IndexBytesOfLongKey(const WriteBatch::Operation& row) {
   constexpr size_t kLongestShortKey = 256;
   constexpr size_t kTableBlockBytes = 4096;
-  uint64_t bytes = 0;
-  for (const auto& [key, value] : batch.operations()) {
-    if (key.size() <= kLongestShortKey) continue;
-    const size_t row = key.size() + (value.has_value() ? value->size() : 0);
-    bytes += key.size() / ((kTableBlockBytes + row - 1) / row);
-  }
-  return bytes;
+  if (row.key.size() <= kLongestShortKey) return 0;
+  const size_t bytes = row.key.size() + (row.value.has_value() ? row.value->size() : 0);
+  return row.key.size() / ((kTableBlockBytes + bytes - 1) / bytes);
 }
 
 }  // namespace
@@ -140,10 +136,12 @@ void LevelDBEngine::ScanMemory(size_t& bytes, absl::FunctionRef<void(const State
 leveldb::WriteBatch LevelDBEngine::RowsOf(const WriteBatch& batch, LogIndex applied) {
   leveldb::WriteBatch rows;
   rows_have_deletion_ = false;
+  rows_index_bytes_ = 0;
   Memtable::added_on_this_thread = {};
   for (const WriteBatch::Operation& operation : batch.operations()) {
     FLOTILLA_CHECK_MSG(operation.key != kAppliedKey, "the empty key is the engine's");
     read_rows_.Forget(operation.key);
+    rows_index_bytes_ += IndexBytesOfLongKey(operation);
     if (operation.value.has_value()) {
       rows.Put(operation.key, *operation.value);
     } else {
@@ -156,7 +154,7 @@ leveldb::WriteBatch LevelDBEngine::RowsOf(const WriteBatch& batch, LogIndex appl
 }
 
 void LevelDBEngine::RowsWritten(LevelDBDatabase& open, LogIndex applied, size_t bytes) {
-  open.env->BatchReturned(applied, bytes, Memtable::added_on_this_thread);
+  open.env->BatchReturned(applied, bytes + rows_index_bytes_, Memtable::added_on_this_thread);
   applied_ = applied;
   if (rows_have_deletion_) last_deletion_ = applied.value();
 }
@@ -172,7 +170,7 @@ absl::Status LevelDBEngine::Write(const WriteBatch& batch, LogIndex applied) {
   const Memtable::Lookahead lookahead(batch);
   MutexLock writing(write_mu_);
   FLOTILLA_RETURN_IF_ERROR(WriteNow(*open, &rows));
-  RowsWritten(*open, applied, rows.ApproximateSize() + IndexBytesOfLongKeys(batch));
+  RowsWritten(*open, applied, rows.ApproximateSize());
   return absl::OkStatus();
 }
 
@@ -187,7 +185,7 @@ bool LevelDBEngine::WriteToMemory(const WriteBatch& batch, LogIndex applied) {
     leveldb::WriteBatch rows = RowsOf(batch, applied);
     const Memtable::Lookahead lookahead(batch);
     written = (*open)->db->Write({}, &rows).ok();
-    if (written) RowsWritten(**open, applied, rows.ApproximateSize() + IndexBytesOfLongKeys(batch));
+    if (written) RowsWritten(**open, applied, rows.ApproximateSize());
   }
   if (written) bytes_until_space_check_ -= batch.bytes();
   reclaim_mu_.Unlock();

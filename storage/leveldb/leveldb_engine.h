@@ -129,6 +129,7 @@ class LevelDBEngine : public Engine {
 
   // Used only by the writer.
   bool rows_have_deletion_ = false;
+  uint64_t rows_index_bytes_ = 0;
   RowCache read_rows_{*opener_.options.block_cache};
   LogIndex applied_;
   uint64_t bytes_until_space_check_ = 0;

@@ -56,16 +56,16 @@ uint64_t UsableMemtableBudget(const NodeOptions& options, uint64_t free_disk_byt
 }
 
 std::vector<ShardId> ShardsToFlush(std::vector<Unflushed> shards, uint64_t budget_bytes,
-                                   NodeId node) {
+                                   NodeId node, uint64_t disk_room_bytes) {
   const uint64_t base = std::min(budget_bytes, kBaseMemtableBytes);
   std::vector<ShardId> chosen;
   ChooseDownTo(
       base,
       [node](const Unflushed& each) { return each.is_behind ? 0 : BytesBeyondShare(node, each); },
       base / 16, node, shards, chosen);
-  ChooseDownTo(
-      budget_bytes, [](const Unflushed& each) { return each.is_behind ? 0 : each.bytes; },
-      base / 16, node, shards, chosen);
+  const auto unless_behind = [](const Unflushed& each) { return each.is_behind ? 0 : each.bytes; };
+  ChooseDownTo(budget_bytes, unless_behind, base / 16, node, shards, chosen);
+  ChooseDownTo(std::max(budget_bytes, disk_room_bytes), unless_behind, 0, node, shards, chosen);
   ChooseDownTo(
       budget_bytes, [](const Unflushed& each) { return each.is_behind ? each.bytes : 0; }, base,
       node, shards, chosen);

@@ -37,9 +37,10 @@ struct Unflushed {
 uint64_t UsableMemtableBudget(const NodeOptions& options, uint64_t free_disk_bytes);
 
 // Returns the shards to flush now, large ones first. Tiny memtables are spared, because tiny tables
-// multiply the work of compaction. Shards that are behind may take as much as the budget on top.
+// multiply the work of compaction, unless together they exceed both the budget and the disk's room
+// for memtables. Shards that are behind may take as much as the budget on top.
 std::vector<ShardId> ShardsToFlush(std::vector<Unflushed> shards, uint64_t budget_bytes,
-                                   NodeId node);
+                                   NodeId node, uint64_t disk_room_bytes = UINT64_MAX);
 
 // What each of so many replicas may keep of log entries in memory.
 raft::MemoryShare EntryShare(const NodeOptions& options, size_t replicas);

@@ -172,9 +172,10 @@ bool LowDiskAdmission::TakeRoomToAppend(raft::Message& message) {
   const bool has_room =
       shared_.space.RoomForEntries() > 0 && !(log.disk_full && log.queued_bytes > 0);
   if (!has_room && shared_.core.TermAt(last) == message.term) return false;
-  // Uncommitted entries of earlier terms can be committed, and so released, only with one of this
-  // term, which therefore passes without room. Other followers only exchange their position and
-  // the commit index with a new leader. They do so once, because it answers with the entries again.
+  // Uncommitted entries of earlier terms can be committed, and so released, only together with one
+  // of this term. A follower that has such entries therefore appends even without room.
+  // Any other follower drops the new entries, and answers only to tell the new leader where its log
+  // ends. It does that once per term, because the leader reacts by sending the entries again.
   if (!has_room && append->commit >= last) {
     if (reported_term_ == message.term) return false;
     if (shared_.core.TermAt(append->prev_index) == append->prev_term) reported_term_ = message.term;

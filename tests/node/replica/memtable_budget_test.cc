@@ -41,6 +41,11 @@ TEST(MemtableBudget, SparesTinyMemtables) {
   EXPECT_THAT(ShardsToFlush(EqualShards(100, 50), 1000, NodeId(1)), testing::IsEmpty());
 }
 
+TEST(MemtableBudget, FlushesTinyMemtablesThatTheDiskCouldNotTakeTogether) {
+  EXPECT_EQ(ShardsToFlush(EqualShards(100, 50), 1000, NodeId(1), 4000).size(), 20);
+  EXPECT_EQ(ShardsToFlush(EqualShards(100, 50), 1000, NodeId(1), 0).size(), 80);
+}
+
 TEST(MemtableBudget, EvenlyLoadedShardsFlushOneAtATime) {
   std::vector<Unflushed> shards = EqualShards(16, 0);
   for (int tick = 0; tick < 2000; ++tick) {
