@@ -4,7 +4,7 @@
 
 namespace flotilla::simulation {
 
-SpacePlan::SpacePlan(Random& random, bool many_shards)
+SpacePlan::SpacePlan(uint64_t seed, Random& random)
     : fault(random.Pick<Fault>({Fault::kClientsFill, Fault::kClientsFill, Fault::kProgramFills,
                                 Fault::kProgramFills, Fault::kProgramFills, Fault::kProgramFills,
                                 Fault::kProgramFills, Fault::kProgramFills,
@@ -23,7 +23,9 @@ SpacePlan::SpacePlan(Random& random, bool many_shards)
       restarts(random.Chance(1, 4)),
       changes_leaders(random.Chance(1, 3)),
       window(size_t{16} << random.Below(6)),
-      has_many_shards(many_shards) {
+      has_many_shards(seed % 32 == 31),
+      isolates_follower(seed % 64 == 63),
+      loses_reserve(seed % 4 == 2 && !changes_leaders) {
   // Each replica of a full follower is then offered a whole message at once.
   if (has_many_shards) {
     fault = Fault::kProgramFills;

@@ -19,7 +19,7 @@ constexpr NodeIndex kFilledNodes = 3;
 struct SpacePlan {
   enum class Fault { kClientsFill, kProgramFills, kProgramTakesInodes, kReadOnly, kNodeReturns };
 
-  SpacePlan(Random& random, bool many_shards);
+  SpacePlan(uint64_t seed, Random& random);
   std::string ToString() const;
 
   Fault fault;
@@ -37,6 +37,9 @@ struct SpacePlan {
   bool changes_leaders;  // during the deletes
   size_t window;         // of requests in flight
   bool has_many_shards;
+  // A full follower misses all deletes, and new leaders then offer them to all its shards at once.
+  bool isolates_follower;
+  bool loses_reserve;  // on a follower, at the end; a late election could make it a leader
 };
 
 node::NodeOptions DrawScaledNode(const SpacePlan& plan, Random& random);

@@ -7,6 +7,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -27,13 +28,15 @@ bool HasCaughtUp(const node::NodeStatus& node) {
   });
 }
 
+raft::RaftStatus RaftStatusOf(const node::NodeStatus& node, ShardId shard) {
+  const auto found = std::ranges::find(node.replicas, shard, &node::ReplicaStatus::shard);
+  return found != node.replicas.end() ? found->raft : raft::RaftStatus();
+}
+
 class SpaceWorld {
  public:
   explicit SpaceWorld(const RunRequest& request)
-      : world_(request.seed),
-        record_(world_, request.trace),
-        plan_(random_, /*many_shards=*/request.seed % 32 == 31),
-        isolates_follower_(request.seed % 64 == 63) {}
+      : world_(request.seed), record_(world_, request.trace), plan_(request.seed, random_) {}
 
   RunResult Run();
 
@@ -55,6 +58,8 @@ class SpaceWorld {
   void CutAllLinks(bool are_cut);
   void CutAllLinksSoon(int times);
   void CheckRecovery();
+  void LoseReserve();
+  void WatchWaitingLog(const node::NodeStatus& first, const node::NodeStatus& previous);
   void AwaitWell();
 
   // Machine 0 then hangs, machine 1 has space, and clients fill machine 2.
@@ -79,13 +84,13 @@ class SpaceWorld {
   RunRecord record_;
   Random random_ = world_.Stream("space");
   const SpacePlan plan_;
-  // A full follower misses all deletes, and new leaders then offer them to all its shards at once.
-  const bool isolates_follower_;
   const node::NodeOptions node_ = DrawScaledNode(plan_, random_);
   const storage::LevelDBOptions engine_ = ScaledEngine(node_);
   SimNetwork network_{world_, HostOptions().machines()};
   size_t keys_ = 0;  // so many have been written
   bool is_filling_ = false;
+  bool has_lost_reserve_ = false;  // node 0
+  bool lacks_segment_ = false;     // the log of node 0
   uint64_t sent_ = 0;
   uint64_t acknowledged_ = 0;
   ClusterHost host_{world_, network_, record_, HostOptions(), Events()};
@@ -113,6 +118,11 @@ ClusterHost::Events SpaceWorld::Events() {
                 world_.AtEndOfEvent([this, node] {
                   if (host_.machine(node).running()) host_.machine(node).Kill();
                 });
+              },
+          .logged =
+              [this](NodeIndex node, std::string_view event) {
+                if (node == 0 && event == "log_disk_full") lacks_segment_ = true;
+                if (node == 0 && event == "log_space_returned") lacks_segment_ = false;
               }};
 }
 
@@ -131,6 +141,10 @@ RunResult SpaceWorld::Run() {
   }
   DeleteHalf();
   CheckRecovery();
+  // A replica that recovers from a failed flush has still refused its clients meanwhile.
+  if (plan_.has_many_shards && record_.marks().contains("log.replica_failed"))
+    record_.Fail("a replica has failed, because its node has used up its reserve");
+  if (plan_.loses_reserve && !record_.failed()) LoseReserve();
   for (const auto& machine : host_.machines()) {
     if (machine->running()) machine->Kill();
   }
@@ -348,13 +362,13 @@ void SpaceWorld::DeleteHalf() {
   for (size_t key = 0; key < keys_; key += 2)
     deletes.insert(deletes.end(), repeats ? 16 : 1, kv::Delete{KeyOf(key)});
   const bool kept_filling = is_filling_;
-  if (isolates_follower_) {
+  if (plan_.isolates_follower) {
     network_.Isolate(1, kFilledNodes, true);
   } else if (plan_.changes_leaders) {
     CutAllLinksSoon(/*times=*/3);
   }
   Perform("deletes", std::exchange(deletes, {}));
-  if (isolates_follower_) ReconnectFullFollower();
+  if (plan_.isolates_follower) ReconnectFullFollower();
   is_filling_ = false;
   // The other program has taken what those deletes have freed.
   for (size_t key = 3; kept_filling && key < keys_; key += 2)
@@ -412,6 +426,55 @@ void SpaceWorld::CheckRecovery() {
   CheckKey(1, /*exists=*/true);
 }
 
+// Releasing the reserve frees nothing, as when a snapshot of the file system holds its blocks. The
+// other nodes must go on, and this one must catch up once it has space.
+void SpaceWorld::LoseReserve() {
+  for (const auto& machine : host_.machines()) machine->disk().SetCapacity(UINT64_MAX);
+  // This world has no balancer, which would move the leaderships away from a full node.
+  for (const bool is_cut : {true, false}) {
+    network_.Isolate(0, host_.size(), is_cut);
+    world_.RunFor(std::chrono::seconds(5));
+  }
+  SimDisk& disk = host_.machine(0).disk();
+  lacks_segment_ = false;
+  has_lost_reserve_ = true;
+  disk.SetCapacity(disk.UsedBytes() - ReservedBytesOn(0));
+  const node::NodeStatus first = host_.node(0)->Status();
+  WatchWaitingLog(first, first);
+  constexpr size_t kKeyBytes = 1000;
+  std::vector<kv::Operation> deletes;
+  while (deletes.size() * kKeyBytes < 3 * node_.log.segment_bytes)
+    deletes.emplace_back(kv::Delete{std::string(kKeyBytes, "abcd"[deletes.size() % 4])});
+  Perform("deletes beside a node without a reserve", std::move(deletes));
+  world_.RunFor(std::chrono::seconds(2));
+  has_lost_reserve_ = false;
+  disk.SetCapacity(UINT64_MAX);
+  AwaitWell();
+  CheckKey(1, /*exists=*/true);
+}
+
+// Entries that queue up for a segment would hold up the records that release space. Those of a new
+// leader may have to pass, so only the terms of `first` are judged.
+void SpaceWorld::WatchWaitingLog(const node::NodeStatus& first, const node::NodeStatus& previous) {
+  const bool was_waiting = lacks_segment_ && previous.log.queued_bytes > 0;
+  world_.After(std::chrono::milliseconds(5), EventKind::kWorld, kWorldNode, [=, this] {
+    if (!has_lost_reserve_ || host_.node(0) == nullptr) return;
+    const node::NodeStatus now = host_.node(0)->Status();
+    if (was_waiting && lacks_segment_ && now.log.durable_lsn == previous.log.durable_lsn) {
+      record_.Mark("space.log_waits_for_segment");
+      for (const node::ReplicaStatus& replica : now.replicas) {
+        const raft::RaftStatus before = RaftStatusOf(previous, replica.shard);
+        if (replica.raft.term == RaftStatusOf(first, replica.shard).term &&
+            before.role == raft::Role::kFollower && before.term == replica.raft.term &&
+            replica.raft.last_index > before.last_index) {
+          record_.Fail("a follower accepts entries while its log waits for a segment");
+        }
+      }
+    }
+    WatchWaitingLog(first, now);
+  });
+}
+
 void SpaceWorld::AwaitWell() {
   const auto is_well = [](const node::NodeStatus& node) {
     return !node.log.disk_full && node.disk.write_error.empty() && HasCaughtUp(node);
@@ -447,7 +510,7 @@ bool SpaceWorld::Perform(const std::string& what, std::vector<kv::Operation> ope
     const size_t done = progress->done;
     // The first disk may be read-only, and its node may stop. The second node may be isolated.
     const auto at =
-        static_cast<NodeIndex>(random_.Between(isolates_follower_ ? 2 : 1, kFilledNodes - 1));
+        static_cast<NodeIndex>(random_.Between(plan_.isolates_follower ? 2 : 1, kFilledNodes - 1));
     for (; progress->in_flight < plan_.window && !progress->unsent.empty(); ++progress->in_flight) {
       ++sent_;
       node::WriteRequest request;
