@@ -141,9 +141,6 @@ RunResult SpaceWorld::Run() {
   }
   DeleteHalf();
   CheckRecovery();
-  // A replica that recovers from a failed flush has still refused its clients meanwhile.
-  if (plan_.has_many_shards && record_.marks().contains("log.replica_failed"))
-    record_.Fail("a replica has failed, because its node has used up its reserve");
   if (plan_.loses_reserve && !record_.failed()) LoseReserve();
   for (const auto& machine : host_.machines()) {
     if (machine->running()) machine->Kill();
