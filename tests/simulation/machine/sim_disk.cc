@@ -256,13 +256,16 @@ absl::StatusOr<uint64_t> SimDisk::FreeBytes(const std::string&) {
   return UnusedBytes();
 }
 
-absl::StatusOr<uint64_t> SimDisk::FreeInodes(const std::string&) {
+// Counting is as slow as a read of the directory.
+absl::StatusOr<uint64_t> SimDisk::FreeInodes(const std::string& dir) {
+  if (read_delay_) latency_ += read_delay_(dir);
   const uint64_t inodes = options_.capacity_inodes;
   return inodes == UINT64_MAX ? inodes : inodes - std::min(inodes, UsedInodes());
 }
 
 absl::Status SimDisk::Create(const std::string& path, SimFileNode::Ptr node) {
-  if (*FreeInodes(path) > 0) return tree_.Create(path, std::move(node));
+  const uint64_t inodes = options_.capacity_inodes;
+  if (inodes == UINT64_MAX || UsedInodes() < inodes) return tree_.Create(path, std::move(node));
   ++counts_.no_space;
   return absl::ResourceExhaustedError(path + ": no inodes left on disk");
 }

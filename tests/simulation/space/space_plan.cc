@@ -32,6 +32,7 @@ SpacePlan::SpacePlan(uint64_t seed, Random& random)
     spares_one_disk = rests = true;
     moves = false;
   }
+  checks_slowly = fault == Fault::kClientsFill && seed % 4 == 3;
   // Where free bytes do not slow the leader, the fastest deletes meet the smallest reserve.
   const bool leader_has_bytes = fault == Fault::kProgramFills
                                     ? spares_one_disk

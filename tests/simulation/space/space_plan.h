@@ -39,7 +39,8 @@ struct SpacePlan {
   bool has_many_shards;
   // A full follower misses all deletes, and new leaders then offer them to all its shards at once.
   bool isolates_follower;
-  bool loses_reserve;  // on a follower, at the end; a late election could make it a leader
+  bool checks_slowly = false;  // for free space, while clients fill the disks
+  bool loses_reserve;          // on a follower, at the end; a late election could make it a leader
 };
 
 node::NodeOptions DrawScaledNode(const SpacePlan& plan, Random& random);

@@ -49,6 +49,7 @@ class SpaceWorld {
   void BeginMove();
   void Reshard();
   void LeaveUncommittedEntries();
+  void DelaySpaceChecks(Duration delay);
   void FillDisks();
   void FillAndFreeIdleDisk();
   void RefuseWritesOnOneDisk();
@@ -137,7 +138,9 @@ RunResult SpaceWorld::Run() {
     ReturnWithLittleRoom();
   } else {
     Reshard();
+    if (plan_.checks_slowly) DelaySpaceChecks(std::chrono::milliseconds(200));
     FillDisks();
+    DelaySpaceChecks(Duration::zero());
   }
   DeleteHalf();
   CheckRecovery();
@@ -242,6 +245,13 @@ void SpaceWorld::LeaveUncommittedEntries() {
   network_.Isolate(0, kFilledNodes, false);
   world_.RunFor(std::chrono::seconds(3));
   network_.Isolate(1, kFilledNodes, false);
+}
+
+void SpaceWorld::DelaySpaceChecks(Duration delay) {
+  for (const auto& machine : host_.machines()) {
+    machine->disk().DelayReads(
+        [delay](const std::string& path) { return path == "/data" ? delay : Duration::zero(); });
+  }
 }
 
 // Clients go on writing until they are refused.
