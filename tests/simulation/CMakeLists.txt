@@ -345,6 +345,7 @@ flotilla_library(simulation_all
     scrub/scrub_world.h
     space/space_plan.h
     space/space_world.h
+    space/waiting_log_judge.h
     upgrade/newer_requests.h
     upgrade/released_formats.h
     upgrade/upgrade_world.h

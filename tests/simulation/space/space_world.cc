@@ -17,6 +17,7 @@
 #include "tests/simulation/cluster/cluster_host.h"
 #include "tests/simulation/faults/shrunk_limits.h"
 #include "tests/simulation/space/space_plan.h"
+#include "tests/simulation/space/waiting_log_judge.h"
 
 namespace flotilla::simulation {
 
@@ -26,11 +27,6 @@ bool HasCaughtUp(const node::NodeStatus& node) {
   return std::ranges::none_of(node.replicas, [](const node::ReplicaStatus& replica) {
     return replica.failed || replica.is_behind;
   });
-}
-
-raft::RaftStatus RaftStatusOf(const node::NodeStatus& node, ShardId shard) {
-  const auto found = std::ranges::find(node.replicas, shard, &node::ReplicaStatus::shard);
-  return found != node.replicas.end() ? found->raft : raft::RaftStatus();
 }
 
 class SpaceWorld {
@@ -60,7 +56,7 @@ class SpaceWorld {
   void CutAllLinksSoon(int times);
   void CheckRecovery();
   void LoseReserve();
-  void WatchWaitingLog(const node::NodeStatus& first, const node::NodeStatus& previous);
+  void WatchWaitingLog();
   void AwaitWell();
 
   // Machine 0 then hangs, machine 1 has space, and clients fill machine 2.
@@ -90,8 +86,7 @@ class SpaceWorld {
   SimNetwork network_{world_, HostOptions().machines()};
   size_t keys_ = 0;  // so many have been written
   bool is_filling_ = false;
-  bool has_lost_reserve_ = false;  // node 0
-  bool lacks_segment_ = false;     // the log of node 0
+  std::optional<WaitingLogJudge> waiting_log_;  // of node 0, while it has no reserve
   uint64_t sent_ = 0;
   uint64_t acknowledged_ = 0;
   ClusterHost host_{world_, network_, record_, HostOptions(), Events()};
@@ -122,8 +117,7 @@ ClusterHost::Events SpaceWorld::Events() {
               },
           .logged =
               [this](NodeIndex node, std::string_view event) {
-                if (node == 0 && event == "log_disk_full") lacks_segment_ = true;
-                if (node == 0 && event == "log_space_returned") lacks_segment_ = false;
+                if (node == 0 && waiting_log_.has_value()) waiting_log_->OnLogged(event);
               }};
 }
 
@@ -443,43 +437,26 @@ void SpaceWorld::LoseReserve() {
     world_.RunFor(std::chrono::seconds(5));
   }
   SimDisk& disk = host_.machine(0).disk();
-  lacks_segment_ = false;
-  has_lost_reserve_ = true;
   disk.SetCapacity(disk.UsedBytes() - ReservedBytesOn(0));
-  const node::NodeStatus first = host_.node(0)->Status();
-  WatchWaitingLog(first, first);
+  waiting_log_.emplace(record_, host_.node(0)->Status());
+  WatchWaitingLog();
   constexpr size_t kKeyBytes = 1000;
   std::vector<kv::Operation> deletes;
   while (deletes.size() * kKeyBytes < 3 * node_.log.segment_bytes)
     deletes.emplace_back(kv::Delete{std::string(kKeyBytes, "abcd"[deletes.size() % 4])});
   Perform("deletes beside a node without a reserve", std::move(deletes));
   world_.RunFor(std::chrono::seconds(2));
-  has_lost_reserve_ = false;
+  waiting_log_.reset();
   disk.SetCapacity(UINT64_MAX);
   AwaitWell();
   CheckKey(1, /*exists=*/true);
 }
 
-// Entries that queue up for a segment would hold up the records that release space. Those of a new
-// leader may have to pass, so only the terms of `first` are judged.
-void SpaceWorld::WatchWaitingLog(const node::NodeStatus& first, const node::NodeStatus& previous) {
-  const bool was_waiting = lacks_segment_ && previous.log.queued_bytes > 0;
-  world_.After(std::chrono::milliseconds(5), EventKind::kWorld, kWorldNode, [=, this] {
-    if (!has_lost_reserve_ || host_.node(0) == nullptr) return;
-    const node::NodeStatus now = host_.node(0)->Status();
-    if (was_waiting && lacks_segment_ && now.log.durable_lsn == previous.log.durable_lsn) {
-      record_.Mark("space.log_waits_for_segment");
-      for (const node::ReplicaStatus& replica : now.replicas) {
-        const raft::RaftStatus before = RaftStatusOf(previous, replica.shard);
-        if (replica.raft.term == RaftStatusOf(first, replica.shard).term &&
-            before.role == raft::Role::kFollower && before.term == replica.raft.term &&
-            replica.raft.last_index > before.last_index) {
-          record_.Fail("a follower accepts entries while its log waits for a segment");
-        }
-      }
-    }
-    WatchWaitingLog(first, now);
-  });
+void SpaceWorld::WatchWaitingLog() {
+  if (!waiting_log_.has_value() || host_.node(0) == nullptr) return;
+  waiting_log_->OnStatus(host_.node(0)->Status());
+  world_.After(std::chrono::milliseconds(5), EventKind::kWorld, kWorldNode,
+               [this] { WatchWaitingLog(); });
 }
 
 void SpaceWorld::AwaitWell() {
