@@ -92,7 +92,6 @@ void DiskSpace::OnChecked(const SpaceReading& reading, const SpaceNeeds& needs) 
   // still pass, because the flush leaves out the rows that they delete.
   const uint64_t room = Beyond(usable_bytes_, limits().tables);
   room_after_flushes_ = Beyond(room, BytesToFlush(needs));
-  bytes_to_compact_ = BytesToCompact(needs);
   backlog_limit_ = std::max({room_after_flushes_ / 4, room / 16, uint64_t{kLeastBacklogBytes}});
 }
 
@@ -177,13 +176,7 @@ void ReplicaSpace::OnReleased(uint64_t log_bytes, uint64_t unflushed_bytes) {
 }
 
 bool ReplicaSpace::ShouldCompactTombstones() const {
-  return MustFlushInTurn() ||
-         ExceedsPartOfRoom(tombstone_bytes_, node_.tombstone_bytes_, kPartsToCompact);
-}
-
-bool ReplicaSpace::MustFlushInTurn() const {
-  return node_.is_low_ && IsWorthCompacting(tombstone_bytes_) &&
-         node_.room_after_flushes_ < node_.unchecked_bytes_ + node_.bytes_to_compact_;
+  return ExceedsPartOfRoom(tombstone_bytes_, node_.tombstone_bytes_, kPartsToCompact);
 }
 
 bool ReplicaSpace::MustAwaitCompaction() const {

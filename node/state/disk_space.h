@@ -88,7 +88,6 @@ class DiskSpace {
   uint64_t room_to_rewrite_ = 0;
   uint64_t rewritten_bytes_ = 0;
   uint64_t room_after_flushes_ = 0;
-  uint64_t bytes_to_compact_ = 0;
   uint64_t backlog_limit_ = 0;
   // The entries and rows since the last check, and how many a disk that is not low may take.
   uint64_t unchecked_bytes_ = 0;
@@ -135,9 +134,6 @@ class ReplicaSpace {
   // The tombstones that the replica has written to a tight disk, and has yet to compact.
   uint64_t tombstone_bytes() const { return tombstone_bytes_; }
   bool ShouldCompactTombstones() const;
-  // Whether the replica must leave its flush to that compaction. If all replicas flushed their
-  // tombstones first, none would have room to compact them.
-  bool MustFlushInTurn() const;
   // Whether further entries must wait for that compaction before they are applied.
   bool MustAwaitCompaction() const;
   // A compaction has dealt with so many. `are_held`: a view or a checkpoint still has their rows.

@@ -102,7 +102,7 @@ void LogTrimmer::ReleaseBacklog() {
   Compact(std::min(durable_.index, SpareableOnLowDisk()));
   // A flush that has failed is retried only after a pause.
   const bool waits = flush_failed_ && shared_.Now() < flush_requested_time_ + context_.options.tick;
-  if (!waits && !shared_.space.MustFlushInTurn()) EnsureFlushed(shared_.applied.index);
+  if (!waits) EnsureFlushed(shared_.applied.index);
 }
 
 // A follower that misses entries needs a snapshot, for which its own disk may be too full.
@@ -151,8 +151,7 @@ bool LogTrimmer::EnsureRoomToApply() {
 }
 
 Unflushed LogTrimmer::Flushable() const {
-  if (IsFlushing() || !shared_.phase.is_running() || shared_.space.MustFlushInTurn())
-    return {.shard = shared_.shard};
+  if (IsFlushing() || !shared_.phase.is_running()) return {.shard = shared_.shard};
   const storage::EngineStats& stats = shared_.engine_stats;
   return {.shard = shared_.shard,
           // The first misses the engine's own flushes, and the second is as old as the last batch.
@@ -339,7 +338,6 @@ void LogTrimmer::MaybeReclaimSpace() {
   shares_tables_ = shares_tables_ || is_sweeping;
   const bool has_many = shared_.space.ShouldCompactTombstones();
   if (has_many) space_.RequirePassAt(shared_.Now());
-  if (shared_.space.MustFlushInTurn()) context_.reclaimer.Hurry();
   const bool is_urgent = has_many || context_.space.is_low();
   const bool yields = YieldToCheckpoints(has_many);
   std::optional<GarbageLimit> limit =
@@ -413,8 +411,7 @@ void LogTrimmer::ShrinkLog() {
   // The log is compacted as far as possible now, because under load the engine is always behind.
   const LogIndex upto = std::min(durable_.index, spareable);
   // That is usually enough, and an early flush costs compactions. Otherwise the node calls again.
-  if ((compacted_ >= upto || context_.LacksSpace()) && !shared_.space.MustFlushInTurn())
-    EnsureFlushed(spareable);
+  if (compacted_ >= upto || context_.LacksSpace()) EnsureFlushed(spareable);
   const std::optional<storage::RecalledGroup> log = context_.log.Recall(shared_.shard);
   if (compacted_ < upto) {
     Compact(upto);
