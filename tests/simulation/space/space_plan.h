@@ -39,8 +39,11 @@ struct SpacePlan {
   bool has_many_shards;
   // A full follower misses all deletes, and new leaders then offer them to all its shards at once.
   bool isolates_follower;
-  bool checks_slowly = false;  // for free space, while clients fill the disks
-  bool loses_reserve;          // on a follower, at the end; a late election could make it a leader
+  // Checks of free space are slow while clients fill the disks.
+  bool checks_slowly = false;
+  // The run ends with a follower whose reserve frees nothing. This excludes `changes_leaders`,
+  // whose delayed elections could make that node a leader.
+  bool loses_reserve;
 };
 
 node::NodeOptions DrawScaledNode(const SpacePlan& plan, Random& random);
