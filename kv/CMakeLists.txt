@@ -122,6 +122,7 @@ flotilla_library(kv
     redis/read_ahead.h
     redis/reply.h
     redis/rewritten_bytes.h
+    redis/scan_filter.h
     redis/store.h
     redis/tree_pages.h
     redis/collections/collection.h

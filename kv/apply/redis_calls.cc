@@ -148,6 +148,7 @@ class ShardStore final : public redis::Store {
   bool KeepsLeaseWithTtl() const override {
     return scope_.cluster_version >= kVersionWithKeepTtlLeases;
   }
+  bool CountsMatching() const override { return scope_.cluster_version >= kVersionWithLargeTxns; }
   uint64_t bytes_handled() const override { return scope_.budget.spent() - spent_before_; }
   void Spend(uint64_t bytes) override { scope_.budget.Spend(bytes); }
 
@@ -194,9 +195,10 @@ absl::StatusOr<std::vector<std::string>> ReadStore(uint32_t keyspace,
   uint64_t revision = as_of.revision;
   ExpiryState expiry = as_of.expiry;
   EntryBudget budget;
-  const CommandScope scope{keyspace, as_of.limits, as_of.descriptor.slot_range,
-                           state,    rows,         revision,
-                           expiry,   budget,       unix_ms};
+  // No other replica repeats a read, so it can follow the newest rules in any cluster.
+  const CommandScope scope{
+      keyspace, as_of.limits, as_of.descriptor.slot_range, state, rows, revision, expiry,
+      budget,   unix_ms,      kNewestClusterVersion};
   ShardStore store(scope, kLongestTick.count());
   absl::StatusOr<std::vector<std::string>> results = read(store);
   FLOTILLA_RETURN_IF_ERROR(store.status());

@@ -7,7 +7,7 @@
 #include "base/limit.h"
 #include "kv/redis/arguments.h"
 #include "kv/redis/commands.h"
-#include "kv/redis/glob.h"
+#include "kv/redis/scan_filter.h"
 #include "kv/redis/size_errors.h"
 
 namespace flotilla::kv::redis {
@@ -139,7 +139,7 @@ Reply Scan(const Request& request) {
   size_t bytes = 0;
   uint64_t last = 0;
   uint64_t next = 0;
-  const Glob glob(options.pattern);
+  const ScanFilter filter(options.pattern, request.store);
   hash.Walk(options.cursor, [&](const Field& field) {
     if ((seen >= options.count || bytes >= kPageBytes) && field.cursor != last) {
       next = field.cursor;
@@ -148,7 +148,7 @@ Reply Scan(const Request& request) {
     ++seen;
     bytes += field.name.size() + field.value.size();
     last = field.cursor;
-    if (glob.Matches(field.name)) listing.Add(field, Bulk(field.name) + Bulk(field.value));
+    if (filter.Matches(field.name)) listing.Add(field, Bulk(field.name) + Bulk(field.value));
     return true;
   });
   return ScanReply(next, 2 * listing.size(), listing.Join());

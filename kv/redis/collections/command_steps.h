@@ -15,6 +15,7 @@
 #include "kv/redis/collections/collection.h"
 #include "kv/redis/collections/ranks.h"
 #include "kv/redis/commands.h"
+#include "kv/redis/scan_filter.h"
 #include "kv/redis/size_errors.h"
 
 namespace flotilla::kv::redis {
@@ -31,7 +32,7 @@ inline Reply CountElements(const Request& /*request*/, Collection& collection) {
 }
 
 // Likewise for SSCAN and ZSCAN. Redis checks their options only if the key exists.
-template <ValueType kType, Reply (*kRun)(const Collection&, const ScanOptions&)>
+template <ValueType kType, Reply (*kRun)(const Collection&, const ScanOptions&, const ScanFilter&)>
 Reply OnScannedCollection(const Request& request) {
   ScanOptions options;
   const std::optional<Reply> error = ParseScanOptions(std::span(request.words).subspan(2), options);
@@ -40,7 +41,8 @@ Reply OnScannedCollection(const Request& request) {
   if (collection.has_wrong_type()) return kWrongType;
   if (collection.empty()) return ScanReply(0, 0, "");
   if (options.type.has_value()) return kSyntaxError;
-  return error.has_value() ? *error : kRun(collection, options);
+  if (error.has_value()) return *error;
+  return kRun(collection, options, ScanFilter(options.pattern, request.store));
 }
 
 inline Direction BackwardIf(bool condition) {

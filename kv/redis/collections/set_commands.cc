@@ -10,7 +10,6 @@
 #include "kv/redis/collections/random_members.h"
 #include "kv/redis/collections/rebuild.h"
 #include "kv/redis/collections/set_algebra.h"
-#include "kv/redis/glob.h"
 
 namespace flotilla::kv::redis {
 
@@ -91,7 +90,7 @@ Reply SetPop(const Request& request) {
 }
 
 // A page ends only between two checksums, because the cursor is one.
-Reply SetScan(const Collection& set, const ScanOptions& options) {
+Reply SetScan(const Collection& set, const ScanOptions& options, const ScanFilter& filter) {
   FLOTILLA_LIMIT(size_t, kSetScannedWhole, kSmallSet, 1);
   FLOTILLA_LIMIT(size_t, kSetScanBytes, 256 << 10, 16 << 10);
   if (options.cursor > std::numeric_limits<uint32_t>::max()) return ScanReply(0, 0, "");
@@ -102,7 +101,6 @@ Reply SetScan(const Collection& set, const ScanOptions& options) {
   uint32_t last = 0;
   uint32_t next = 0;
   const uint64_t first = set.LowerBound(ChecksumPrefix(static_cast<uint32_t>(options.cursor)));
-  const Glob glob(options.pattern);
   set.Walk(first, Direction::kForward, [&](std::string_view element) {
     const uint32_t checksum = ChecksumOfElement(element);
     if ((seen >= count || bytes >= kSetScanBytes) && checksum != last) {
@@ -113,7 +111,7 @@ Reply SetScan(const Collection& set, const ScanOptions& options) {
     bytes += element.size();
     last = checksum;
     const std::string_view member = MemberOf(ValueType::kSet, element);
-    return !glob.Matches(member) || listing.Add(member);
+    return !filter.Matches(member) || listing.Add(member);
   });
   return listing.AppendTo(ScanReply(next, listing.size(), ""));
 }

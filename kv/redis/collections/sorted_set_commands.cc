@@ -9,7 +9,6 @@
 #include "kv/redis/collections/rebuild.h"
 #include "kv/redis/collections/set_algebra.h"
 #include "kv/redis/collections/sorted_set_ranges.h"
-#include "kv/redis/glob.h"
 
 namespace flotilla::kv::redis {
 
@@ -179,13 +178,12 @@ Reply SortedSetMultiPop(const Request& request) {
   return PopScored(request.store, pop, listing, reply).value_or(NullArray(request.resp3));
 }
 
-Reply SortedSetScan(const Collection& set, const ScanOptions& options) {
+Reply SortedSetScan(const Collection& set, const ScanOptions& options, const ScanFilter& filter) {
   // The scores are strings in both protocols.
   PairListing listing(PairListing::Shape::kFlat, /*resp3=*/false);
   bool fits = true;
-  const Glob glob(options.pattern);
   const auto add = [&](std::string_view element) {
-    if (fits && glob.Matches(MemberOf(ValueType::kSortedSet, element)))
+    if (fits && filter.Matches(MemberOf(ValueType::kSortedSet, element)))
       fits = listing.AddElement(element);
   };
   const uint64_t next = set.ScanMembers(options.cursor, options.count, add);

@@ -85,6 +85,20 @@ def test_too_much_data_across_slots_gets_advice_after_the_released_text(wires: l
     assert b"hash tag" in reply
 
 
+@pytest.mark.parametrize("scan, add", [("hscan", "hset"), ("sscan", "sadd"), ("zscan", "zadd")])
+def test_matching_a_long_pattern_counts_as_handling_data(wires: list[Wire], scan: str,
+                                                         add: str) -> None:
+    for member in (f"{number:01100}" for number in range(100)):
+        words = {"hset": [member, 1], "sadd": [member], "zadd": [1, member]}[add]
+        assert wires[0](add, scan, *words) == b":1\r\n"
+
+    def scan_often(pattern: str) -> bytes:
+        return wires[0].transaction(*[[scan, scan, 0, "match", pattern]] * 50)
+
+    assert scan_often("*b").startswith(b"*50\r\n")
+    assert b"handles too much data" in scan_often(f"*{'a' * 1000}b")
+
+
 STRINGS = [f"{{a}}{i}" for i in range(11)]
 
 
