@@ -69,8 +69,8 @@ FIXED = {
     "it only makes a thread sleep, and the simulator has none": """
         leveldb_env.kLongestPause leveldb_env.kStep""",
     "a cost, a weight or a ratio": """
-        kCallBytes kChecksPerLeftover kContinuedPerSampled kCostOfBadGuess kCreateBytes
-        kCreditForGoodGuess kDoublings kFrame kGrowthMax kHookIntervalMax
+        kCallBytes kChecksPerLeftover kContinuedPerSampled kCostOfBadGuess kCostOfPattern
+        kCreateBytes kCreditForGoodGuess kDoublings kFrame kGrowthMax kHookIntervalMax
         kInstructionsPerCommand kLargestSidePercent kLeastBytesPerFile kLongestShortKey
         kLookUpBytes kMemoryPerWord kOnOneHost kOperationBytes kPausePerTime kPerRemoteByte
         kPerRemoteRead kRead kReservedMax kRestPerHold kRestPerShard kResultBytes

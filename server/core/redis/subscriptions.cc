@@ -16,22 +16,29 @@ namespace {
 
 using kv::redis::LiteralPrefixOf;
 
-// A message can be compared with all of them, on the node's thread.
-FLOTILLA_LIMIT(uint64_t, kComplexPatternsMax, 12'000, 100);
+// The unit of Usage::count is a delivery. To compare a pattern and deliver once takes this many.
+constexpr uint64_t kCostOfPattern = 8;
+// A message can be compared with all complex patterns, and go to all their subscribers, on the
+// node's thread.
+FLOTILLA_LIMIT(uint64_t, kPatternCostMax, 12'000 * kCostOfPattern, 100 * kCostOfPattern);
 // About a tenth of a second.
 FLOTILLA_LIMIT(size_t, kListStepsMax, 64 << 20, 1 << 20);
-
-// The record, its overhead in the heap, and its pointers in two trees that may be half empty.
-Usage UsageOfSubscription(std::string_view name) { return {.bytes = 64 + name.size()}; }
 
 bool IsComplex(std::string_view pattern) {
   const std::string_view rest = pattern.substr(LiteralPrefixOf(pattern).size());
   return !rest.empty() && rest != "*";
 }
 
-// At least the steps and the memory of its Glob.
+// The bytes are the record, its overhead in the heap, and its pointers in two trees that may be
+// half empty.
+Usage UsageOfSubscription(ChannelKind kind, std::string_view name) {
+  return {.count = kind == kChannelPattern && IsComplex(name) ? 1U : 0U, .bytes = 64 + name.size()};
+}
+
+// At least the steps and the memory of its Glob. The delivery is counted with the subscription.
 Usage UsageOfComplex(std::string_view pattern) {
-  return {.count = 1 + pattern.size() / 64, .bytes = 1024 + 32 * pattern.size()};
+  return {.count = kCostOfPattern * (1 + pattern.size() / 64) - 1,
+          .bytes = 1024 + 32 * pattern.size()};
 }
 
 const std::string& ChargedUserOf(const Client& client) {
@@ -109,20 +116,20 @@ node::Error Subscriptions::RefuseToAdd(const Client& client, ChannelKind kind,
   Usage more;
   for (const std::string_view name : names) {
     if (client.subscriber.names[kind].contains(name)) continue;
-    of_connection += UsageOfSubscription(name);
-    more += UsageOfSubscription(name);
+    of_connection += UsageOfSubscription(kind, name);
+    more += UsageOfSubscription(kind, name);
     if (kind != kChannelPattern || !IsComplex(name)) continue;
     of_connection += UsageOfComplex(name);
     if (!HasComplexPattern(user, name)) more += UsageOfComplex(name);
   }
   // One connection leaves a quarter to its user's others, as one user does to other users.
-  if (of_connection.count > kComplexPatternsMax / 4 * 3)
+  if (of_connection.count > kPatternCostMax / 4 * 3)
     return OverChannelLimit("a connection has at most 9000 patterns other than a prefix and *");
   if (of_connection.bytes > bytes_max_ / 4 * 3)
     return OverChannelLimit(
         "a connection's subscriptions take at most three eighths of request.max-input-size");
   const Usage own = usage_.Of(user);
-  if (more.count > RoomFor(own.count, usage_.total().count, kComplexPatternsMax))
+  if (more.count > RoomFor(own.count, usage_.total().count, kPatternCostMax))
     return OverChannelLimit("the user has its share of 12000 patterns other than a prefix and *");
   if (more.bytes > RoomFor(own.bytes, usage_.total().bytes, bytes_max_))
     return node::Overloaded("the user's subscriptions take their share of request.max-input-size");
@@ -141,8 +148,8 @@ void Subscriptions::Add(Client& client, ChannelKind kind, std::string_view name)
   if (!by_kind_[kind].contains(name)) ++distinct_names_[kind];
   by_kind_[kind].insert(added);
   subscriber.names[kind].insert(added);
-  subscriber.usage += UsageOfSubscription(name);
-  usage_.Add(subscriber.charged_user, UsageOfSubscription(name));
+  subscriber.usage += UsageOfSubscription(kind, name);
+  usage_.Add(subscriber.charged_user, UsageOfSubscription(kind, name));
   if (kind == kChannelPattern) AddPattern(subscriber, name);
   // If input fills the budget at the moment, the next change catches up.
   static_cast<void>(memory_.Resize(usage_.total().bytes));
@@ -156,8 +163,8 @@ void Subscriptions::Remove(Client& client, ChannelKind kind, std::string_view na
   subscriber.names[kind].erase(found);
   by_kind_[kind].erase(removed);
   if (!by_kind_[kind].contains(name)) --distinct_names_[kind];
-  subscriber.usage -= UsageOfSubscription(name);
-  usage_.Remove(subscriber.charged_user, UsageOfSubscription(name));
+  subscriber.usage -= UsageOfSubscription(kind, name);
+  usage_.Remove(subscriber.charged_user, UsageOfSubscription(kind, name));
   if (kind == kChannelPattern) RemovePattern(subscriber, name);
   static_cast<void>(memory_.Resize(usage_.total().bytes));
   // This comes last, because `name` may lie in the record.

@@ -76,7 +76,7 @@ bool PushTo(Client& client, std::string_view bytes);
 //
 // A pattern is simple if its only special character is a star at the end. Those are looked up by
 // the channel's name. The others are compared with every channel that has their literal prefix, so
-// their number is limited too, as Usage::count.
+// their number and that of their subscriptions are limited too, as Usage::count.
 class Subscriptions {
  public:
   explicit Subscriptions(InputBudget& budget)
