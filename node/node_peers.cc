@@ -136,6 +136,7 @@ void NodeImpl::SeekStoredPeers() {
 
 void NodeImpl::OnPeerAddress(const NodeAddress& peer) {
   peers_->OnAddress(peer);
+  broadcaster_.Expect(peer.node);
   if (join_->joined()) env_.transport.SetPeer(peer.node, peer.peer_address);
 }
 

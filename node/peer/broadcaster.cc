@@ -58,6 +58,12 @@ void Broadcaster::FinishSettled() {
   }
 }
 
+void Broadcaster::Expect(NodeId node) {
+  if (has_stopped_) return;
+  receivers_.try_emplace(node,
+                         Receiver{.settled = last_, .sent = last_, .unreachable_since = now_});
+}
+
 void Broadcaster::OnReachable(NodeId node) {
   if (has_stopped_) return;
   Receiver& receiver = receivers_.try_emplace(node, Receiver{last_, last_}).first->second;
@@ -190,6 +196,8 @@ void Broadcaster::Tick(Duration interval) {
 
 void Broadcaster::Stop() {
   has_stopped_ = true;
+  // The unused number tells the peers that they have missed something.
+  if (HasUnsentMessages()) ++last_;
   for (auto& [node, receiver] : receivers_) {
     Skip(receiver);
     SendHeartbeat(node, receiver, Broadcast::Kind::kGoodbye);

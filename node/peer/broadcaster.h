@@ -34,6 +34,8 @@ class Broadcaster {
     virtual std::string OnBroadcast(std::string_view payload) = 0;
     // This node has missed a message, or presumes so because their sender has fallen silent.
     virtual void OnBroadcastsMissed(NodeId from) = 0;
+    // Whether it holds messages that it has yet to pass to Send.
+    virtual bool HasUnsentMessages() const = 0;
   };
   using Transmit = absl::AnyInvocable<void(NodeId, const PeerItem&)>;
   using Done = absl::AnyInvocable<void(std::vector<std::string> answers)>;
@@ -53,13 +55,15 @@ class Broadcaster {
   bool is_stopping() const { return is_stopping_; }
 
   // The node calls the rest.
+  // Messages wait briefly for a peer that has not been reached yet, as after this node's start.
+  void Expect(NodeId node);
   void OnReachable(NodeId node);
   void OnUnreachable(NodeId node);
   void OnBroadcast(NodeId from, const Broadcast& broadcast);
   void OnAnswer(NodeId from, BroadcastAnswer answer);
   void Tick(Duration interval);
   void BeginToStop() { is_stopping_ = true; }
-  bool IsIdle() const { return pending_.empty(); }
+  bool IsIdle() const { return pending_.empty() && !HasUnsentMessages(); }
   void Stop();
 
  private:
@@ -86,6 +90,7 @@ class Broadcaster {
     std::optional<Duration> heard_at{};
   };
 
+  bool HasUnsentMessages() const { return listener_ != nullptr && listener_->HasUnsentMessages(); }
   void SendPending(NodeId node, Receiver& receiver);
   void SendHeartbeat(NodeId node, Receiver& receiver,
                      Broadcast::Kind kind = Broadcast::Kind::kHeartbeat);

@@ -202,4 +202,15 @@ void ChannelBus::OnBroadcastsMissed(NodeId from) {
                                ToString(from));
 }
 
+bool ChannelBus::HasUnsentMessages() const {
+  const auto concerns_subscribers = [](const std::shared_ptr<Job>& job) {
+    const ChannelRequest::Action action = job->requests.back().action;
+    return action == ChannelRequest::Action::kPublish ||
+           action == ChannelRequest::Action::kDisconnect;
+  };
+  return std::ranges::any_of(queues_, [&](const auto& each) {
+    return std::ranges::any_of(each.second.jobs, concerns_subscribers);
+  });
+}
+
 }  // namespace flotilla::server::redis

@@ -72,6 +72,7 @@ class ChannelBus final : public node::Broadcaster::Listener {
 
   std::string OnBroadcast(std::string_view payload) override;
   void OnBroadcastsMissed(NodeId from) override;
+  bool HasUnsentMessages() const override;
 
  private:
   struct Job {

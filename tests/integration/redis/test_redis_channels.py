@@ -1,5 +1,7 @@
 """Publish/subscribe across nodes. The simulator adds lost messages and broken links."""
 
+import contextlib
+import functools
 import pathlib
 import random
 import threading
@@ -135,6 +137,41 @@ def test_costly_patterns_and_long_transactions_hold_up_no_node(wires: list[Wire]
         assert other("ping") == b"+PONG\r\n"
         assert time.monotonic() - began < 1
     unread(wires[1], ["reset"])
+
+
+def test_many_connections_cannot_multiply_the_deliveries_of_complex_patterns(
+        wires: list[Wire]) -> None:
+    port = wires[0].socket.getpeername()[1]
+    patterns = [f"*[a{n}]" for n in range(6000)]
+    subscribers = [Wire(port) for _ in range(10)]
+    # The first takes half of the user's share, and each further one an eighth of that.
+    for wire in subscribers[:9]:
+        assert len(unread(wire, ["psubscribe", *patterns])) == len(patterns)
+    assert b"share of 12000 patterns" in subscribers[9]("psubscribe", *patterns)
+    unread(subscribers[0], ["reset"])
+    assert len(unread(subscribers[9], ["psubscribe", *patterns])) == len(patterns)
+    for wire in subscribers:
+        unread(wire, ["reset"])
+
+
+def test_the_first_message_after_a_restart_reaches_the_other_nodes(
+        make_cluster: MakeCluster) -> None:
+    cluster = make_cluster()
+    ports = add_redis_ports(cluster)
+    publishing = cluster.start().nodes[0]
+    cluster.wait_until_ready()
+    subscriber = subscribed(Wire(ports[1]), "c")
+
+    def has_published(number: int) -> bool:
+        with contextlib.suppress(ConnectionError):
+            return Wire(ports[0])("publish", "c", number).startswith(b":")
+        return False
+
+    for number in range(4):
+        assert publishing.terminate() == 0
+        publishing.start()
+        wait_until(functools.partial(has_published, number), "the node publishes", pause=0.001)
+        assert subscriber.read() == encode("message", "c", number)
 
 
 @pytest.mark.parametrize("keeps", [True, False])

@@ -26,6 +26,7 @@ class BroadcasterTest : public testing::Test, public Broadcaster::Listener {
     return heard_.emplace_back(payload);
   }
   void OnBroadcastsMissed(NodeId) override { heard_.emplace_back("missed"); }
+  bool HasUnsentMessages() const override { return has_unsent_; }
 
   Broadcaster::Transmit Link(const bool& is_up) {
     return [this, &is_up](NodeId, const PeerItem& item) {
@@ -61,6 +62,7 @@ class BroadcasterTest : public testing::Test, public Broadcaster::Listener {
 
   bool carries_messages_ = true;
   bool carries_answers_ = true;
+  bool has_unsent_ = false;
   int items_ = 0;
   std::deque<PeerItem> on_the_way_;
   std::optional<Broadcaster> sender_;
@@ -112,6 +114,37 @@ TEST_F(BroadcasterTest, AnUnreachablePeerIsAwaitedOnlyBriefly) {
   sender_->OnReachable(NodeId(2));
   Send("c");
   EXPECT_EQ(heard_, (Texts{"missed", "c"}));
+}
+
+TEST_F(BroadcasterTest, AMessageWaitsForAPeerThatHasNotBeenReachedYet) {
+  carries_messages_ = false;
+  sender_.emplace(2, Link(carries_messages_)).Expect(NodeId(2));
+  Send("a");
+  RunFor(400ms);
+  EXPECT_EQ(answers_, Texts{});
+  carries_messages_ = true;
+  sender_->OnReachable(NodeId(2));
+  Deliver();
+  EXPECT_EQ(heard_, Texts{"a"});
+  EXPECT_EQ(answers_, Texts{"a"});
+}
+
+TEST_F(BroadcasterTest, APeerThatIsNeverReachedIsAwaitedOnlyBriefly) {
+  carries_messages_ = false;
+  sender_.emplace(2, Link(carries_messages_)).Expect(NodeId(2));
+  Send("a");
+  RunFor(600ms);
+  Send("b");
+  EXPECT_EQ(answers_, (Texts{"none", "none"}));
+}
+
+TEST_F(BroadcasterTest, AStopThatCannotWaitForUnsentMessagesRevealsAGap) {
+  sender_->SetListener(*this);
+  has_unsent_ = true;
+  EXPECT_FALSE(sender_->IsIdle());
+  sender_->Stop();
+  Deliver();
+  EXPECT_EQ(heard_, Texts{"missed"});
 }
 
 TEST_F(BroadcasterTest, ASenderThatEndsWithoutAGoodbyeIsReportedOnce) {

@@ -144,6 +144,18 @@ TEST_F(RedisChannelsTest, AUserHasFewNamesUnderWayAndItsMessagesKeepTheirOrder) 
   EXPECT_THAT(ReadReplies(greedy), testing::EndsWith(ArrayHead(50) + Repeated(Count(1), 50)));
 }
 
+TEST_F(RedisChannelsTest, AStopWaitsForMessagesThatWaitForTheirUsersTurn) {
+  const Connection subscriber = Subscribed({"subscribe", "c"});
+  LogIn("bob")->Receive(Repeated("ping\n", 10'000));
+  service_.channels.Run("bob", ChannelBus::Reach::kAllNodes, {{.name = "c", .message = "m"}},
+                        [](const ChannelResults&) {});
+  ASSERT_EQ(subscriber->output(), "");
+  EXPECT_FALSE(node_.broadcaster().IsIdle());
+  RunBriefly();
+  EXPECT_EQ(ReadReplies(subscriber), Encoded({"message", "c", "m"}));
+  EXPECT_TRUE(node_.broadcaster().IsIdle());
+}
+
 TEST_F(RedisChannelsTest, AUserWhoseListsWaitLeavesRoomForThoseOfOthers) {
   node_.broadcaster().OnReachable(NodeId(2));
   std::vector<Connection> waiting;
