@@ -1,6 +1,7 @@
 #include "tests/simulation/store/store_world.h"
 
 #include <algorithm>
+#include <array>
 #include <chrono>
 #include <cstdint>
 #include <map>
@@ -78,6 +79,7 @@ class StoreWorld {
   // Repeats itself until the run ends.
   void CheckLateness();
   void AllowForDiskWaits(const std::vector<node::ReplicaStatus>& leaders);
+  void AllowForBacklogs(const std::vector<node::ReplicaStatus>& leaders);
   std::vector<node::ReplicaStatus> Leaders() const;
   // The lives of the nodes and the terms of the leaders; empty while any of them is missing.
   std::vector<uint64_t> Regime(const std::vector<node::ReplicaStatus>& leaders) const;
@@ -110,6 +112,8 @@ class StoreWorld {
   Duration regime_since_{};
   // The durable index of each leader that had committed more than that at the last check.
   std::map<ShardId, LogIndex> waiting_for_disk_;
+  // Each leader's status at the last two checks, the older one first.
+  std::map<ShardId, std::array<raft::RaftStatus, 2>> earlier_logs_;
   // The shards' clocks have counted all time since then.
   std::optional<Duration> counts_since_;
 };
@@ -368,6 +372,7 @@ void StoreWorld::CheckLateness() {
   watchers_.SetStableSince(regime.empty() ? Duration::max() : regime_since_ + relay_search);
   if (now - regime_since_ >= kStableAfter) {
     AllowForDiskWaits(leaders);
+    AllowForBacklogs(leaders);
     if (!counts_since_.has_value()) counts_since_ = now;
     // A stall that began among the faults may last into the healed cluster.
     if (run_.options.machine.disk.stall == 0)
@@ -384,6 +389,20 @@ void StoreWorld::AllowForDiskWaits(const std::vector<node::ReplicaStatus>& leade
     if (leader.shard == kv::kMetadataShard || raft.durable >= raft.commit) continue;
     waiting_for_disk_[leader.shard] = raft.durable;
     if (before.contains(leader.shard) && before.at(leader.shard) == raft.durable)
+      keys_.AllowDiskWait(leader.slot_range, kBetweenLatenessChecks);
+  }
+}
+
+// A reap waits behind the callers' entries. Where those take longer than kLatenessMax provides for,
+// that counts only while the log advances.
+void StoreWorld::AllowForBacklogs(const std::vector<node::ReplicaStatus>& leaders) {
+  for (const node::ReplicaStatus& leader : leaders) {
+    if (leader.shard == kv::kMetadataShard) continue;
+    auto& [older, newer] = earlier_logs_[leader.shard];
+    const raft::RaftStatus before = std::exchange(older, std::exchange(newer, leader.raft));
+    const bool is_waiting =
+        before.term == leader.raft.term && leader.raft.commit < before.last_index;
+    if (is_waiting && leader.raft.commit > before.commit)
       keys_.AllowDiskWait(leader.slot_range, kBetweenLatenessChecks);
   }
 }
