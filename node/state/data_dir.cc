@@ -28,6 +28,8 @@ constexpr std::string_view kIdentityCopyFile = "IDENTITY.copy";
 constexpr std::string_view kLogMarkerFile = "MEMBER";
 // Created once the log names a replica. From then on the log always names one, or a tombstone.
 constexpr std::string_view kLogInUseFile = "IN_USE";
+// An empty file beside a replica's tables, which goes when they do.
+constexpr std::string_view kDamageMarkFile = "DAMAGED";
 constexpr std::string_view kShardsDir = "shards";
 
 // Refuses a directory with foreign files: it may belong to another program.
@@ -239,6 +241,19 @@ std::vector<Generation> DataDir::GenerationsOf(ShardId shard) const {
     if (const auto number = ParseNumber<uint64_t>(name)) generations.emplace_back(*number);
   }
   return generations;
+}
+
+bool DataDir::IsMarkedDamaged(ShardId shard, Generation generation) const {
+  return disk_.Exists(JoinPath(GenerationPath(shard, generation), kDamageMarkFile)).value_or(false);
+}
+
+void DataDir::SetDamageMark(ShardId shard, Generation generation, bool is_damaged) const {
+  const std::string file = JoinPath(GenerationPath(shard, generation), kDamageMarkFile);
+  if (is_damaged) {
+    disk_.Open(file, OpenMode::kCreateOrReuse).IgnoreError();
+  } else if (IsMarkedDamaged(shard, generation)) {
+    disk_.Remove(file).IgnoreError();
+  }
 }
 
 absl::Status DataDir::RemoveUnnamedGenerations(

@@ -283,6 +283,11 @@ absl::StatusOr<ReplicaStart> OpenRecovered(storage::RecoveredGroup group, Replic
   }
   FLOTILLA_ASSIGN_OR_RETURN(OpenedTables tables,
                             OpenTables(group, context.RepairsInPlace(), context));
+  // Marked tables are opened first, because they can show that the log has lost its end.
+  if (tables.state.machine != nullptr && context.RepairsInPlace() &&
+      context.dir.IsMarkedDamaged(group.group, group.generation)) {
+    tables.damage = absl::DataLossError("its tables were damaged before the node restarted");
+  }
   const LogIndex last = LastIndexOf(group);
   for (LogIndex next = LastNotNeeded(group, tables).next(); next <= last;) {
     if (IsLost(group, next)) {

@@ -285,6 +285,43 @@ def test_a_shard_is_assembled_from_three_damaged_replicas(
     assert tool.scan(cluster.leader()) == rows
 
 
+@pytest.mark.parametrize("remedy", ["recover", "put the tables back"])
+def test_a_restart_does_not_make_damaged_replicas_healthy(
+        make_cluster: MakeCluster, tool: Tool, remedy: str) -> None:
+    cluster = make_cluster(flags=FLUSH_OFTEN).start()
+    rows = fill_tables(cluster)
+    sound = {}
+    for node, key in zip(cluster.nodes, ("k05", "k06", "k20")):
+        sound |= {table: table.read_bytes() for table in tables_with(node, f"<new {key}>")}
+        damage_value(node, key)
+        node.start()
+    endpoints = "--endpoints", ",".join(node.client for node in cluster.nodes)
+
+    def have_all_failed() -> bool:
+        tool.run(*endpoints, "--timeout=1s", "scan", code=None)
+        return all(node.has_logged("replica_failed") for node in cluster.nodes)
+
+    wait_until(have_all_failed, "every replica has met its damage")
+    wait_until(lambda: all(any(node.data.rglob("DAMAGED")) for node in cluster.nodes), "the marks")
+    for node in cluster.nodes:
+        node.kill()
+    cluster.start()
+    health = tool.run(*endpoints, "cluster", "health", code=None).stdout
+    assert health.count("damaged before the node restarted") == 3, health
+    if remedy == "recover":
+        cluster.stop()
+        assert tool.recover(*(node.data for node in cluster.nodes), "--apply")["applied"]
+        cluster.start()
+    else:
+        for table, content in sound.items():
+            with table.open("r+b") as file:
+                file.write(content)
+        wait_until(lambda: tool.tolerates_a_failure(cluster.nodes[0]), "all replicas are sound")
+    assert tool.scan(cluster.nodes[0]) == rows
+    wait_until(lambda: not any(any(node.data.rglob("DAMAGED")) for node in cluster.nodes),
+               "the marks are gone")
+
+
 @as_root
 def test_a_recovery_checks_the_space_first_and_needs_no_more_than_the_shard_takes(
         make_cluster: MakeCluster, tool: Tool, tmp_path: pathlib.Path) -> None:
