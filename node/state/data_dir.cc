@@ -28,7 +28,7 @@ constexpr std::string_view kIdentityCopyFile = "IDENTITY.copy";
 constexpr std::string_view kLogMarkerFile = "MEMBER";
 // Created once the log names a replica. From then on the log always names one, or a tombstone.
 constexpr std::string_view kLogInUseFile = "IN_USE";
-// An empty file beside a replica's tables, which goes when they do.
+// An empty file beside a replica's tables, which is deleted with them.
 constexpr std::string_view kDamageMarkFile = "DAMAGED";
 constexpr std::string_view kShardsDir = "shards";
 
@@ -247,13 +247,14 @@ bool DataDir::IsMarkedDamaged(ShardId shard, Generation generation) const {
   return disk_.Exists(JoinPath(GenerationPath(shard, generation), kDamageMarkFile)).value_or(false);
 }
 
-void DataDir::SetDamageMark(ShardId shard, Generation generation, bool is_damaged) const {
-  const std::string file = JoinPath(GenerationPath(shard, generation), kDamageMarkFile);
-  if (is_damaged) {
-    disk_.Open(file, OpenMode::kCreateOrReuse).IgnoreError();
-  } else if (IsMarkedDamaged(shard, generation)) {
-    disk_.Remove(file).IgnoreError();
-  }
+void DataDir::MarkDamaged(ShardId shard, Generation generation) const {
+  disk_.Open(JoinPath(GenerationPath(shard, generation), kDamageMarkFile), OpenMode::kCreateOrReuse)
+      .IgnoreError();
+}
+
+absl::Status DataDir::RemoveDamageMark(ShardId shard, Generation generation) const {
+  if (!IsMarkedDamaged(shard, generation)) return absl::OkStatus();
+  return disk_.Remove(JoinPath(GenerationPath(shard, generation), kDamageMarkFile));
 }
 
 absl::Status DataDir::RemoveUnnamedGenerations(

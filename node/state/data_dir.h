@@ -71,10 +71,11 @@ class DataDir {
   // Those that have a directory; none after an error. Blocking.
   std::vector<Generation> GenerationsOf(ShardId shard) const;
 
-  // The mark keeps a restarted node from serving tables that it has found damaged. It is only a
-  // hint, because their reads still fail without it, so errors are ignored. Blocking.
+  // The mark keeps a restarted node from serving tables that it has found damaged. A missing mark
+  // only delays the detection, so errors in writing and reading it are ignored. Blocking.
   bool IsMarkedDamaged(ShardId shard, Generation generation) const;
-  void SetDamageMark(ShardId shard, Generation generation, bool is_damaged) const;
+  void MarkDamaged(ShardId shard, Generation generation) const;
+  absl::Status RemoveDamageMark(ShardId shard, Generation generation) const;
 
   // Deletes every generation of every shard except the named ones: what a crash left behind in the
   // middle of an installation or a checkpoint. The caller must name all that may be a last copy.

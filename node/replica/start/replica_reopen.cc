@@ -61,8 +61,10 @@ class Reopening : public std::enable_shared_from_this<Reopening> {
         std::ranges::count(context_.dir.GenerationsOf(shard_), group_.generation) > 0) {
       (void)context_.dir.RemoveOtherGenerations(shard_, group_.generation);
     }
-    context_.dir.SetDamageMark(shard_, group_.generation, !tables_.damage.ok());
-    if (!tables_.damage.ok()) return absl::OkStatus();
+    if (!tables_.damage.ok()) {
+      context_.dir.MarkDamaged(shard_, group_.generation);
+      return absl::OkStatus();
+    }
     FLOTILLA_ASSIGN_OR_RETURN(tables_, OpenTables(group_, repairs_in_place_, context_));
     return absl::OkStatus();
   }

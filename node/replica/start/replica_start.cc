@@ -229,7 +229,11 @@ absl::StatusOr<OpenedTables> OpenTables(const storage::RecoveredGroup& group, bo
   FLOTILLA_RETURN_IF_ERROR(state.status());
   // The log has lost entries that it had synced, and perhaps a vote.
   if (state->machine->applied().index > LastIndexOf(group)) return OutsideOfLog(*state, group);
-  return OpenedTables{.state = *std::move(state)};
+  OpenedTables tables{.state = *std::move(state)};
+  // The mark is read last, because damaged tables can still show that the log has lost its end.
+  if (repairs_in_place && context.dir.IsMarkedDamaged(group.group, group.generation))
+    tables.damage = absl::DataLossError("its tables were damaged before the node restarted");
+  return tables;
 }
 
 LogIndex LastNotNeeded(const storage::RecoveredGroup& group, const OpenedTables& tables) {
@@ -283,11 +287,6 @@ absl::StatusOr<ReplicaStart> OpenRecovered(storage::RecoveredGroup group, Replic
   }
   FLOTILLA_ASSIGN_OR_RETURN(OpenedTables tables,
                             OpenTables(group, context.RepairsInPlace(), context));
-  // Marked tables are opened first, because they can show that the log has lost its end.
-  if (tables.state.machine != nullptr && context.RepairsInPlace() &&
-      context.dir.IsMarkedDamaged(group.group, group.generation)) {
-    tables.damage = absl::DataLossError("its tables were damaged before the node restarted");
-  }
   const LogIndex last = LastIndexOf(group);
   for (LogIndex next = LastNotNeeded(group, tables).next(); next <= last;) {
     if (IsLost(group, next)) {

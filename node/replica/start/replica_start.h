@@ -40,7 +40,7 @@ struct ReplicaStart {
   bool is_contradicted = false;
 };
 
-// A replica's tables: open, damaged, or neither if it waits for its first snapshot.
+// A replica's tables: open, damaged, both, or neither if it waits for its first snapshot.
 struct OpenedTables {
   ReplicaState state;
   absl::Status damage;

@@ -21,7 +21,7 @@ class TableCheck : public std::enable_shared_from_this<TableCheck> {
   TableCheck(storage::RecoveredGroup group, ReplicaContext& context,
              std::function<void(const absl::Status&)> done)
       : group_(std::move(group)),
-        dir_(context.dir.GenerationPath(group_.group, group_.generation)),
+        dir_(context.dir),
         engines_(context.env.engines),
         done_(std::move(done)),
         sequence_(
@@ -39,7 +39,8 @@ class TableCheck : public std::enable_shared_from_this<TableCheck> {
 
  private:
   absl::Status Open() {
-    FLOTILLA_ASSIGN_OR_RETURN(state_, engines_.OpenReadOnly(dir_, group_.engine_note));
+    const std::string path = dir_.GenerationPath(group_.group, group_.generation);
+    FLOTILLA_ASSIGN_OR_RETURN(state_, engines_.OpenReadOnly(path, group_.engine_note));
     FLOTILLA_ASSIGN_OR_RETURN(const kv::AppliedState applied,
                               kv::LoadApplied(*state_, group_.group));
     if (applied.index < group_.snapshot.index)
@@ -56,11 +57,13 @@ class TableCheck : public std::enable_shared_from_this<TableCheck> {
       bytes += rows_->key().size() + rows_->value().size();
     }
     FLOTILLA_RETURN_IF_ERROR(rows_->status());
-    return state_->CheckIndexes(kCheckedIndexes);
+    FLOTILLA_ASSIGN_OR_RETURN(const bool has_ended, state_->CheckIndexes(kCheckedIndexes));
+    if (has_ended) FLOTILLA_RETURN_IF_ERROR(dir_.RemoveDamageMark(group_.group, group_.generation));
+    return has_ended;
   }
 
   const storage::RecoveredGroup group_;
-  const std::string dir_;
+  const DataDir& dir_;
   storage::EngineSource& engines_;
   const std::function<void(const absl::Status&)> done_;
   std::unique_ptr<storage::StateReader> state_;

@@ -9,7 +9,8 @@
 
 namespace flotilla::node {
 
-// Changes nothing on the disk. Dropping the returned handle cancels the work, also within `done`.
+// Its only change on the disk is to remove the damage mark of sound tables. Dropping the returned
+// handle cancels the work, also within `done`.
 std::shared_ptr<void> CheckTables(const storage::RecoveredGroup& group, ReplicaContext& context,
                                   std::function<void(const absl::Status&)> done);
 
