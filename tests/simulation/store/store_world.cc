@@ -78,8 +78,7 @@ class StoreWorld {
   void Check();
   // Repeats itself until the run ends.
   void CheckLateness();
-  void AllowForDiskWaits(const std::vector<node::ReplicaStatus>& leaders);
-  void AllowForBacklogs(const std::vector<node::ReplicaStatus>& leaders);
+  void AllowForLogWaits(const std::vector<node::ReplicaStatus>& leaders);
   std::vector<node::ReplicaStatus> Leaders() const;
   // The lives of the nodes and the terms of the leaders; empty while any of them is missing.
   std::vector<uint64_t> Regime(const std::vector<node::ReplicaStatus>& leaders) const;
@@ -110,8 +109,6 @@ class StoreWorld {
   size_t end_of_calls_ = 0;  // in the timeline
   std::vector<uint64_t> regime_;
   Duration regime_since_{};
-  // The durable index of each leader that had committed more than that at the last check.
-  std::map<ShardId, LogIndex> waiting_for_disk_;
   // Each leader's status at the last two checks, the older one first.
   std::map<ShardId, std::array<raft::RaftStatus, 2>> earlier_logs_;
   // The shards' clocks have counted all time since then.
@@ -371,8 +368,7 @@ void StoreWorld::CheckLateness() {
                                                                                             : 0);
   watchers_.SetStableSince(regime.empty() ? Duration::max() : regime_since_ + relay_search);
   if (now - regime_since_ >= kStableAfter) {
-    AllowForDiskWaits(leaders);
-    AllowForBacklogs(leaders);
+    AllowForLogWaits(leaders);
     if (!counts_since_.has_value()) counts_since_ = now;
     // A stall that began among the faults may last into the healed cluster.
     if (run_.options.machine.disk.stall == 0)
@@ -381,29 +377,19 @@ void StoreWorld::CheckLateness() {
   run_.After(kBetweenLatenessChecks, [this] { CheckLateness(); });
 }
 
-// A leader applies a reap, and proposes the next one, only after its own disk has the entry.
-void StoreWorld::AllowForDiskWaits(const std::vector<node::ReplicaStatus>& leaders) {
-  const std::map<ShardId, LogIndex> before = std::exchange(waiting_for_disk_, {});
-  for (const node::ReplicaStatus& leader : leaders) {
-    const raft::RaftStatus& raft = leader.raft;
-    if (leader.shard == kv::kMetadataShard || raft.durable >= raft.commit) continue;
-    waiting_for_disk_[leader.shard] = raft.durable;
-    if (before.contains(leader.shard) && before.at(leader.shard) == raft.durable)
-      keys_.AllowDiskWait(leader.slot_range, kBetweenLatenessChecks);
-  }
-}
-
-// A reap waits behind the callers' entries. Where those take longer than kLatenessMax provides for,
-// that counts only while the log advances.
-void StoreWorld::AllowForBacklogs(const std::vector<node::ReplicaStatus>& leaders) {
+// A leader applies a reap, and proposes the next one, only after its own disk has the entry. A reap
+// also waits behind the callers' entries, which is excused only while the commit index advances.
+void StoreWorld::AllowForLogWaits(const std::vector<node::ReplicaStatus>& leaders) {
   for (const node::ReplicaStatus& leader : leaders) {
     if (leader.shard == kv::kMetadataShard) continue;
+    const raft::RaftStatus& now = leader.raft;
     auto& [older, newer] = earlier_logs_[leader.shard];
-    const raft::RaftStatus before = std::exchange(older, std::exchange(newer, leader.raft));
-    const bool is_waiting =
-        before.term == leader.raft.term && leader.raft.commit < before.last_index;
-    if (is_waiting && leader.raft.commit > before.commit)
-      keys_.AllowDiskWait(leader.slot_range, kBetweenLatenessChecks);
+    const bool waits_for_disk = newer.durable < newer.commit && now.durable == newer.durable;
+    const bool waits_for_others =
+        now.term == older.term && older.commit < now.commit && now.commit < older.last_index;
+    if (waits_for_disk || waits_for_others)
+      keys_.AllowLogWait(leader.slot_range, kBetweenLatenessChecks);
+    older = std::exchange(newer, now);
   }
 }
 

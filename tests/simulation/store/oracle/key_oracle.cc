@@ -384,7 +384,7 @@ std::string KeyOracle::Overdue(Duration time, Duration since) const {
     if (passed_ms() < 0 || !state->HasExpired(written_ms + passed_ms())) continue;
     const std::chrono::milliseconds ttl(std::max<int64_t>(state->deadline_ms - written_ms, 0));
     const Duration due = time - (passed - ttl);
-    for (const DiskWait& wait : disk_waits_) {
+    for (const LogWait& wait : log_waits_) {
       if (wait.ended > due && wait.slots.Contains(sharding::SlotOf(key))) passed -= wait.length;
     }
     if (passed_ms() >= 0 && state->HasExpired(written_ms + passed_ms()))

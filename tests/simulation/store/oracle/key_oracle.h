@@ -35,9 +35,9 @@ class KeyOracle {
   void AllowReplicationDelay(sharding::SlotRange slots, Duration delay) {
     replication_delays_.emplace_back(slots, delay);
   }
-  // A leader has just waited for its disk. That delays only the keys that are already due.
-  void AllowDiskWait(sharding::SlotRange slots, Duration length) {
-    disk_waits_.push_back({slots, length, run_.world.now()});
+  // A leader has just waited for its log. That delays only the keys that are already due.
+  void AllowLogWait(sharding::SlotRange slots, Duration length) {
+    log_waits_.push_back({slots, length, run_.world.now()});
   }
 
   std::function<void(const std::string& lease)> on_lease_expired = [](const std::string&) {};
@@ -52,7 +52,7 @@ class KeyOracle {
     std::optional<size_t> commit;
     Events recorded;
   };
-  struct DiskWait {
+  struct LogWait {
     sharding::SlotRange slots;
     Duration length;
     Duration ended;
@@ -78,7 +78,7 @@ class KeyOracle {
   uint64_t commands_ = 0;
   Duration last_locked_{};
   std::vector<std::pair<sharding::SlotRange, Duration>> replication_delays_;
-  std::vector<DiskWait> disk_waits_;
+  std::vector<LogWait> log_waits_;
 };
 
 }  // namespace flotilla::simulation::store
