@@ -313,9 +313,11 @@ def test_a_restart_does_not_make_damaged_replicas_healthy(
         assert tool.recover(*(node.data for node in cluster.nodes), "--apply")["applied"]
         cluster.start()
     else:
-        for table, content in sound.items():
+        # The stop may have left a second copy of the row in an unfinished or obsolete table, which
+        # the start has deleted. If a table in use were gone, the replica would not become sound.
+        for table in filter(pathlib.Path.exists, sound):
             with table.open("r+b") as file:
-                file.write(content)
+                file.write(sound[table])
         wait_until(lambda: tool.tolerates_a_failure(cluster.nodes[0]), "all replicas are sound")
     assert tool.scan(cluster.nodes[0]) == rows
     wait_until(lambda: not any(any(node.data.rglob("DAMAGED")) for node in cluster.nodes),
