@@ -92,7 +92,7 @@ class Store {
   virtual size_t max_value_bytes() const = 0;
   // Whether SET with KEEPTTL keeps a key's lease. Older log entries detach the key.
   virtual bool KeepsLeaseWithTtl() const { return true; }
-  // Whether a scan spends the work of matching its pattern. Older log entries do not.
+  // Whether matching a scan's pattern counts as handled data. In older log entries it does not.
   virtual bool CountsMatching() const { return true; }
   // Counts what this call has read and written so far.
   virtual uint64_t bytes_handled() const = 0;

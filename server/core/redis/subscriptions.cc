@@ -16,7 +16,7 @@ namespace {
 
 using kv::redis::LiteralPrefixOf;
 
-// The unit of Usage::count is a delivery. To compare a pattern and deliver once takes this many.
+// Usage::count is measured in deliveries. A pattern with one subscriber costs as much as this many.
 constexpr uint64_t kCostOfPattern = 8;
 // A message can be compared with all complex patterns, and go to all their subscribers, on the
 // node's thread.
