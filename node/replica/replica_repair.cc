@@ -41,7 +41,8 @@ void ReplicaRepair::Tick() {
   if (!shared_.IsDamaged() || !shared_.phase.is_running() || is_restoring_) return;
   // Only a new core can do without the payloads that stood in for the lost ones.
   if (lost_.empty() && began_with_lost_) return shared_.restart(table_damage_);
-  if (installer_.IsReceiving()) return table_check_.reset();
+  // A running check goes on, because a copy that does not fit is offered again and again.
+  if (installer_.IsReceiving()) return;
   if (shared_.Now() >= ask_at_) Ask();
   CheckTablesWhenDue();
 }
@@ -135,7 +136,12 @@ void ReplicaRepair::CheckTablesWhenDue() {
     table_check_.reset();
     // Lasting damage in a large shard must not keep the disk busy.
     check_tables_at_ = check_backoff_.Failed(shared_.Now()) + 4 * (shared_.Now() - began);
-    if (!status.ok() || !shared_.phase.is_running()) return;
+    if (!status.ok()) {
+      return context_.env.logger.Warning(
+          "replica_table_check_failed",
+          {{"shard", shared_.shard}, {"error", std::string(StdView(status.message()))}});
+    }
+    if (!shared_.phase.is_running()) return;
     context_.env.logger.Info("replica_tables_resumed", {{"shard", shared_.shard}});
     shared_.restart(absl::OkStatus());
   };
