@@ -308,6 +308,7 @@ def test_a_restart_does_not_make_damaged_replicas_healthy(
     cluster.start()
     health = tool.run(*endpoints, "cluster", "health", code=None).stdout
     assert health.count("damaged before the node restarted") == 3, health
+    wait_until(lambda: cluster.nodes[0].has_logged("replica_table_check_failed"), "a check fails")
     if remedy == "recover":
         cluster.stop()
         assert tool.recover(*(node.data for node in cluster.nodes), "--apply")["applied"]

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "tests/node/node_rig.h"
+#include "tests/node/replica/snapshot_rig.h"
 #include <gtest/gtest.h>
 
 namespace flotilla::node {
@@ -168,6 +169,45 @@ TEST(ReplicaReopen, AStateOfANewerFormatIsLeftAlone) {
   EXPECT_TRUE(ReplicaOf(rig, node).failed);
   EXPECT_EQ(ReplicaOf(rig, node).failure, "format 2");
   EXPECT_TRUE(AllInitialNodesVote(rig));
+}
+
+// Kills a follower, and marks its sound tables as a passing read error would have.
+uint64_t KillAndMarkAFollower(NodeRig& rig) {
+  rig.StartAll();
+  EXPECT_TRUE(rig.AwaitLeader());
+  EXPECT_TRUE(rig.Put(rig.LeaderOf(), "k", "v").error.ok());
+  rig.world().RunFor(5s);
+  const uint64_t node = rig.LeaderOf() == 1 ? 2 : 1;
+  rig.Kill(node);
+  const std::string mark = "/data/shards/1/" + ShardDirs(rig, node).at(0) + "/DAMAGED";
+  EXPECT_TRUE(rig.machine(node).disk().Open(mark, OpenMode::kCreateOrReuse).ok());
+  return node;
+}
+
+TEST(ReplicaReopen, ADamageMarkOutlastsAFailedOpening) {
+  NodeRig rig(25);
+  const uint64_t node = KillAndMarkAFollower(rig);
+  rig.FailEngines(node, absl::UnavailableError("too many open files"));
+  rig.Start(node);
+  rig.FailEngines(node, absl::OkStatus());
+  ASSERT_TRUE(rig.RunUntil([&] { return Serves(rig, node); }));
+  EXPECT_EQ(rig.logged().Count("replica_repaired"), 1);
+}
+
+TEST(ReplicaReopen, AnOfferedCopyDoesNotCancelTheCheckOfTheTables) {
+  NodeRig rig(26);
+  const uint64_t node = KillAndMarkAFollower(rig);
+  rig.network().Isolate(static_cast<simulation::NodeIndex>(node), 4, true);
+  rig.Start(node);
+  rig.sequences(node).Hold(SequenceSource::Use::kBulk);
+  rig.world().RunFor(2s);
+  rig.network().Isolate(static_cast<simulation::NodeIndex>(node), 4, false);
+  ASSERT_TRUE(rig.RunUntil([&] { return rig.logged().Count("snapshot_receive_started") > 0; }));
+  rig.world().RunFor(500ms);
+  rig.sequences(node).Release(SequenceSource::Use::kBulk);
+  ASSERT_TRUE(rig.RunUntil([&] { return Serves(rig, node); }));
+  EXPECT_EQ(rig.logged().Count("replica_tables_resumed"), 1);
+  EXPECT_EQ(rig.Get(node, "k"), "v");
 }
 
 }  // namespace

@@ -83,7 +83,6 @@ class RepairWorld {
   bool IsBeyondRepair(ShardId shard) const;
   std::string WhatKeyIsMissing();
   void CheckTablesRemain();
-  void CheckRestartKeepsDamageKnown();
 
   HealingCluster cluster_;
   ClusterRun& run_ = cluster_.run();
@@ -116,10 +115,7 @@ RunResult RepairWorld::Run() {
     is_repaired = AwaitRepair();
   }
   if (is_repaired && run_.world.Stream("stalled leader").Chance(1, 8)) StallAppendsOfLeader();
-  if (!is_repaired && !run_.record.failed()) {
-    CheckTablesRemain();
-    CheckRestartKeepsDamageKnown();
-  }
+  if (!is_repaired && !run_.record.failed()) CheckTablesRemain();
   return cluster_.Finish(writes_, acknowledged_.size());
 }
 
@@ -369,26 +365,6 @@ void RepairWorld::CheckTablesRemain() {
       if (!replica.has_value() || !replica->failed || !IsBeyondRepair(shard)) continue;
       if (run_.host->machine(node).disk().FilesBelow("/data/shards/" + ToString(shard)).empty())
         run_.record.Fail("node " + std::to_string(node) + " has deleted tables that are needed");
-    }
-  }
-}
-
-// Health counts on it. A power cut may lose that knowledge, so only the processes end.
-void RepairWorld::CheckRestartKeepsDamageKnown() {
-  for (NodeIndex node = 0; node < run_.host->size(); ++node) {
-    std::vector<ShardId> damaged;
-    for (const ShardId shard : cluster_.shards().Groups()) {
-      const std::optional<node::ReplicaStatus> replica = run_.host->ReplicaOf(node, shard);
-      if (replica.has_value() && replica->still_votes && IsBeyondRepair(shard))
-        damaged.push_back(shard);
-    }
-    if (damaged.empty()) continue;
-    run_.nemesis->Crash(node, false);
-    cluster_.Await([&] { return run_.host->node(node) ? "" : "liveness: a node does not start"; });
-    for (const ShardId shard : damaged) {
-      const std::optional<node::ReplicaStatus> replica = run_.host->ReplicaOf(node, shard);
-      if (replica.has_value() && !replica->failed)
-        run_.record.Fail("node " + std::to_string(node) + " has forgotten its damage");
     }
   }
 }
