@@ -38,6 +38,11 @@ void FlotillaStore::Call(Operation operation, Done done) {
     (void)client_
         ->PutAsync(std::move(operation.key), std::move(operation.value), {.ttl = operation.ttl})
         .then(std::move(report));
+  } else if (operation.kind == Operation::Kind::kReplace) {
+    (void)client_
+        ->CompareAndSwapAsync(Condition::Exists(std::move(operation.key)),
+                              std::move(operation.value), {.ttl = operation.ttl})
+        .then(std::move(report));
   } else if (operation.kind == Operation::Kind::kBatch) {
     std::vector<Mutation> puts;
     puts.reserve(operation.batch.size());

@@ -16,6 +16,7 @@ class FlotillaStore final : public Store {
   FlotillaStore(std::unique_ptr<Client> client, ReadLevel gets)
       : client_(std::move(client)), gets_(gets) {}
 
+  bool Takes(Operation::Kind) const override { return true; }
   absl::Status Execute(Operation operation) override;
 
  private:

@@ -15,7 +15,8 @@
 namespace flotilla::bench {
 
 struct Operation {
-  enum class Kind : uint8_t { kPut, kGet, kBatch, kScan, kReadModifyWrite };
+  // kReplace is a put on the condition that the key exists.
+  enum class Kind : uint8_t { kPut, kGet, kBatch, kScan, kReadModifyWrite, kReplace };
 
   Kind kind = Kind::kPut;
   std::string key;  // a scan begins here
@@ -32,7 +33,7 @@ class Store {
 
   virtual ~Store() = default;
 
-  virtual bool Takes(Operation::Kind /*kind*/) const { return true; }
+  virtual bool Takes(Operation::Kind kind) const { return kind != Operation::Kind::kReplace; }
   // Waits for the answer. A get of a missing key is not an error.
   virtual absl::Status Execute(Operation operation);
   // Calls `done` with the answer, usually on a thread of the store; `done` must not block.

@@ -22,7 +22,9 @@ class UnaryFlotillaStore final : public Store {
   explicit UnaryFlotillaStore(const UnaryOptions& options)
       : calls_(options.endpoints, options.connections, options.timeout) {}
 
-  bool Takes(Kind kind) const override { return kind != Kind::kBatch && kind != Kind::kScan; }
+  bool Takes(Kind kind) const override {
+    return Store::Takes(kind) && kind != Kind::kBatch && kind != Kind::kScan;
+  }
 
  private:
   void Call(Operation operation, Done done) override {

@@ -57,6 +57,7 @@ const std::map<std::string, Mix>& Mixes() {
   static const std::map<std::string, Mix> kMixes = {
       {"put", {.usual = kPut}},
       {"get", {.usual = kGet}},
+      {"replace", {.usual = kReplace}},
       {"batch", {.usual = kBatch}},
       {"txn2", {.usual = kBatch, .pairs = Pairs::kOfTwoShards}},
       {"scan", {.usual = kScan}},

@@ -43,8 +43,8 @@ struct Mix {
   Pairs pairs = Pairs::kNone;
 };
 
-// By name: put, get, batch, txn2, scan, fill, insert, and ycsb-a to ycsb-f (Cooper et al., SoCC
-// 2010).
+// By name: put, get, replace, batch, txn2, scan, fill, insert, and ycsb-a to ycsb-f (Cooper et al.,
+// SoCC 2010).
 const std::map<std::string, Mix>& Mixes();
 
 struct WorkloadOptions {

@@ -24,8 +24,9 @@ def measure(case: Case) -> Report:
     others = machine.OtherWork()
     with targets.fresh(case) as target:
         if case.filled:
-            _load(case.fill(), target, [])
-        report = _load(case, target, []) if "kill" in case.events else _with_costs(case, target)
+            run_load(case.fill(), target, [])
+        report = (run_load(case, target, []) if "kill" in case.events
+                  else _with_costs(case, target))
     return {**report, "other_work": others.share()}
 
 
@@ -70,7 +71,7 @@ def _with_costs(case: Case, target: targets.Target, flush: bool = False) -> Repo
 
     before = counters()
     try:
-        report = _load(case, target, [f"--server-pids={','.join(map(str, target.pids))}"])
+        report = run_load(case, target, [f"--server-pids={','.join(map(str, target.pids))}"])
     finally:
         # Two nodes of three may go on answering. If the load has failed, this is the cause.
         if not all(map(processes.identity, target.pids)):
@@ -83,7 +84,7 @@ def _with_costs(case: Case, target: targets.Target, flush: bool = False) -> Repo
     return report
 
 
-def _load(case: Case, target: targets.Target, arguments: list[str]) -> Report:
+def run_load(case: Case, target: targets.Target, arguments: list[str]) -> Report:
     if case.processes > 1:
         begin = time.time() + case.warm_up + PROCESS_START_SECONDS * case.processes
         arguments = [*arguments, f"--begin-at={begin}"]

@@ -15,7 +15,8 @@ import signal
 import time
 from collections.abc import Callable, Mapping
 
-from bench.suite import go_load, growth, machine, overload, picture, real_figures, targets
+from bench.suite import (cgroup, cold, go_load, growth, machine, overload, picture, real_figures,
+                         scale_out, targets)
 from bench.suite.case import Case, Report, beside_etcd
 from bench.suite.measure import is_disturbed, measure_on, progress_line
 from bench.suite.rounds import chosen, quietness, setting
@@ -25,7 +26,7 @@ from chaos.clusters.python_api import SOURCE
 
 OUT = SOURCE / "out" / "bench-real"
 ROUNDS = 3
-MINUTES_MAX = 60
+MINUTES_MAX = 75
 SETTLE_SECONDS_MAX = 8
 # etcd's limit for a transaction. One key at a time, it needs minutes for the large fill.
 ETCD_FILL_BATCH = 128
@@ -183,11 +184,25 @@ def _overload(runner: Runner) -> None:
     runner.runs["overload"] = [overload.run(runner.scaled(OVERLOAD), runner.say)]
 
 
+def _cold(runner: Runner) -> None:
+    runner.runs["cold"] = cold.run(runner.scaled(cold.DATA), runner.rounds, runner.say)
+
+
+def _scale_out(runner: Runner) -> None:
+    if not cgroup.can_limit_cpu():
+        runner.say("scaleout: skipped, because it needs root and the cpu controller of cgroups")
+        return
+    for _ in range(runner.rounds):
+        for name, report in scale_out.run(runner.scaled(scale_out.PUTS), runner.say):
+            runner.runs.setdefault(name, []).append(report)
+            runner.say(progress_line(name, report))
+
+
 GROUPS: dict[str, Callable[[Runner], None]] = {
     **{name: functools.partial(_short, cases) for name, cases in SHORT.items()},
     "go": _go, "large": _large, "ttl": _ttl, "sustained": _sustained,
     "idle": _idle, "busy_keys": _busy_keys, "queue": _queue, "large_shard": _large_shard,
-    "overload": _overload,
+    "overload": _overload, "cold": _cold, "scaleout": _scale_out,
 }
 # ONLY=growth stands for these.
 GROWTH = ("scan1", "scan_128shards", "put_16procs", "get_32procs", "put_256shards", "idle",
@@ -235,6 +250,7 @@ def _save(conditions: Report, runs: real_figures.Runs) -> None:
         "results.json": json.dumps(results, indent=1) + "\n",
         "beside-etcd.svg": real_figures.beside_etcd(conditions["anchor"], conditions["machine"],
                                                     runs),
+        "scale-out.svg": real_figures.scale_out(conditions["machine"], runs),
         "sustained.svg": (picture.over_time("new keys of 1 KiB", runs["sustained"][0])
                           if "sustained" in runs else None),
     }

@@ -26,7 +26,9 @@ LAST_LINE = ("ttl_present_share", "put_ttl_share", "get_3m_ratio", "put_16k_rati
              "large_shard_slowest_second", "put_256shards_share", "scan_128shards_ratio",
              "idle_256shards_percent", "queue_aged_cost", "multi_hot_share", "script_hot_share",
              "put_16procs_ratio", "get_32procs_ratio", "get_32procs_echo_share", "go_put_ratio",
-             "overload_share", "overload_recovery_s", "overload_locks_lost")
+             "overload_share", "overload_recovery_s", "overload_locks_lost",
+             "cold_reads_in_flight", "cold_writes_in_flight", "cached_beside_cold",
+             "scaleout_put", "scaleout_get", "grown_share", "growth_failures")
 # The loads whose rates are compared, with their labels in the picture.
 RATES = {
     "put256": "puts, 256 callers",
@@ -52,6 +54,9 @@ SHARES = {
     "multi_hot_share": ("multi_hot", "multi_hot one slot"),
     "script_hot_share": ("script_hot", "script_hot one slot"),
     "get_32procs_echo_share": ("get_32procs", "get_32procs echo"),
+    "scaleout_put": ("put on 12 nodes", "put on 3 nodes"),
+    "scaleout_get": ("get on 12 nodes", "get on 3 nodes"),
+    "grown_share": ("put on 3 + 9 nodes", "put on 12 nodes"),
 }
 
 
@@ -96,6 +101,11 @@ def figures(runs: Runs) -> dict[str, float]:
     for report in runs.get("overload", ()):
         found |= {f"overload_{name}": report[name]
                   for name in ("share", "recovery_s", "locks_lost")}
+    if grown := runs.get("put on 3 + 9 nodes"):
+        found["growth_failures"] = sum(report["growth_failures"] for report in grown)
+    if "cold" in runs:
+        found |= {name: statistics.median(report[name] for report in runs["cold"]) for name in (
+            "cold_reads_in_flight", "cold_writes_in_flight", "cached_beside_cold")}
     for report in runs.get("large_shard", ()):
         slowest = min(second["per_s"] for second in report["seconds"] or [report])
         found["large_shard_slowest_second"] = slowest / report["per_s"]
@@ -137,6 +147,17 @@ def beside_etcd(anchor: str, machine: str, runs: Runs) -> str | None:
     return picture.factors(f"Flotilla's speed as a multiple of {anchor}'s",
                            f"Three nodes with fsync and default settings on {machine}",
                            "etcd", bars)
+
+
+def scale_out(machine: str, runs: Runs) -> str | None:
+    """The picture of throughput over nodes, unless those loads were left out."""
+    bars = {f"{load}s on {nodes} nodes": _ratio(runs[name], runs[f"{load} on 3 nodes"])
+            for load in ("put", "get") for nodes in ("6", "12", "3 + 9")
+            if (name := f"{load} on {nodes} nodes") in runs}
+    if not bars:
+        return None
+    return picture.factors("Throughput as a multiple of three nodes'",
+                           f"Each node has a tenth of a core of {machine}", "3 nodes", bars)
 
 
 def _ratio(above: list[Report], below: list[Report], figure: str = "per_s") -> float:

@@ -16,10 +16,10 @@ from chaos.clusters.node import PROGRAMS, READY_SECONDS_MAX, plan
 
 
 class Flotilla:
-    def __init__(self, cluster: LocalCluster, folder: pathlib.Path) -> None:
+    def __init__(self, cluster: LocalCluster, folder: pathlib.Path, replicas: int = 3) -> None:
         self._cluster = cluster
         self._folder = folder
-        processes.wait_until(lambda: not placement.unsettled(cluster, cluster.nodes),
+        processes.wait_until(lambda: not placement.unsettled(cluster, cluster.nodes, replicas),
                              "the shards settle", READY_SECONDS_MAX, pause=0.1)
         self.pids: list[int] = cluster.pids
         self.arguments = [f"--endpoints={','.join(cluster.endpoints)}"]

@@ -85,3 +85,13 @@ def test_a_node_that_has_ended_fails_the_run() -> None:
         os.kill(target.pids[0], signal.SIGKILL)
         with pytest.raises(RuntimeError, match="a server has ended"):
             measure_on(target, case, 0)
+
+
+def test_scale_out_compares_twelve_nodes_with_three_and_with_a_cluster_that_grew() -> None:
+    runs = {"put on 3 nodes": at(10), "put on 12 nodes": at(40),
+            "put on 3 + 9 nodes": [{"per_s": 30, "growth_failures": 2}],
+            "get on 3 nodes": at(100), "get on 12 nodes": at(200)}
+    assert real_figures.figures(runs) == {
+        "scaleout_put": 4, "scaleout_get": 2, "grown_share": 0.75, "growth_failures": 2}
+    svg = ElementTree.fromstring(real_figures.scale_out("a machine", runs) or "")
+    assert len(svg.findall("{*}g/{*}rect")) == 3
