@@ -116,7 +116,8 @@ def main() -> int:
             require(not verdict["scan_errors"], verdict)
             say(json.dumps(verdict))
     last_line(keys=restored["keys"], lost=verdict["lost"], repeated=verdict["repeated"],
-              backup_s=round(backup_s, 1), restore_s=round(restore_s, 1), **figures)
+              backup_s=round(backup_s, 1), restore_s=round(restore_s, 1),
+              restore_mb_per_s=round(restored["bytes"] / 1e6 / restore_s), **figures)
     return 1 if verdict["lost"] or verdict["repeated"] else 0
 
 
