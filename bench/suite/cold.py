@@ -5,14 +5,13 @@ import dataclasses
 import pathlib
 import struct
 import subprocess
-import tempfile
 import time
 from collections.abc import Callable
 
 from bench.suite import machine, targets
 from bench.suite.case import Case, Report
 from bench.suite.measure import run_load
-from chaos.clusters.local_cluster import LocalCluster, temporary_parent
+from chaos.clusters.local_cluster import LocalCluster
 from chaos.clusters.node import plan
 
 # With this budget, the node has 8 MiB of cache and 16 MiB of memtables.
@@ -45,16 +44,14 @@ class SlowReadsCluster(LocalCluster):
 
 
 def run(data: Case, rounds: int, say: Callable[[str], None]) -> list[Report]:
-    with tempfile.TemporaryDirectory(prefix="flotilla-bench.", dir=temporary_parent()) as name:
-        folder = pathlib.Path(name)
-        with SlowReadsCluster(folder, data.flags) as cluster:
-            target = targets.Flotilla(cluster, folder, replicas=1)
-            say(f"cold: writing {data.keys:,} keys")
-            run_load(data.fill(), target, [])
-            machine.wait_until_quiet(SETTLE_SECONDS_MAX)
-            cluster.slow_down()
-            return [_round(cluster, target, dataclasses.replace(data, seed=number), say)
-                    for number in range(rounds)]
+    with targets.data_folder() as folder, SlowReadsCluster(folder, data.flags) as cluster:
+        target = targets.Flotilla(cluster, folder, replicas=1)
+        say(f"cold: writing {data.keys:,} keys")
+        run_load(data.fill(), target, [])
+        machine.wait_until_quiet(SETTLE_SECONDS_MAX)
+        cluster.slow_down()
+        return [_round(cluster, target, dataclasses.replace(data, seed=number), say)
+                for number in range(rounds)]
 
 
 def _round(cluster: SlowReadsCluster, target: targets.Flotilla, data: Case,

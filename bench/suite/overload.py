@@ -11,7 +11,6 @@ import json
 import pathlib
 import statistics
 import subprocess
-import tempfile
 import time
 from collections.abc import Callable, Iterator
 
@@ -19,7 +18,7 @@ from bench.suite import machine, targets
 from bench.suite.case import Case, Report
 from bench.suite.measure import measure_on
 from chaos.clusters import processes
-from chaos.clusters.local_cluster import LocalCluster, temporary_parent
+from chaos.clusters.local_cluster import LocalCluster
 from chaos.clusters.node import PROGRAMS, plan
 
 CAPACITY_CALLERS = (256, 1024, 4096)
@@ -85,8 +84,7 @@ def _held_lock(cluster: LocalCluster, folder: pathlib.Path) -> Iterator[Callable
 
 def run(case: Case, say: Callable[[str], None]) -> Report:
     with contextlib.ExitStack() as stack:
-        folder = pathlib.Path(stack.enter_context(
-            tempfile.TemporaryDirectory(prefix="flotilla-bench.", dir=temporary_parent())))
+        folder = stack.enter_context(targets.data_folder())
         cluster = stack.enter_context(SlowCluster(folder))
         target = targets.Flotilla(cluster, folder)
         cluster.slow_down()

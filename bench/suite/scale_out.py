@@ -7,7 +7,6 @@ import concurrent.futures
 import contextlib
 import dataclasses
 import pathlib
-import tempfile
 import time
 from collections.abc import Callable, Iterator
 
@@ -15,7 +14,7 @@ from bench.suite import cgroup, machine, targets
 from bench.suite.case import Case, Report
 from bench.suite.measure import measure_on, run_load
 from chaos.clusters import placement, processes
-from chaos.clusters.local_cluster import LocalCluster, temporary_parent
+from chaos.clusters.local_cluster import LocalCluster
 from chaos.clusters.node import loopback_node, plan
 
 PUTS = Case(keys=20_000, warm_up=2, seconds=6)
@@ -67,8 +66,7 @@ def run(puts: Case, say: Callable[[str], None]) -> Iterator[tuple[str, Report]]:
 @contextlib.contextmanager
 def _filled_cluster(size: int, puts: Case) -> Iterator[LimitedCluster]:
     with contextlib.ExitStack() as stack:
-        folder = pathlib.Path(stack.enter_context(
-            tempfile.TemporaryDirectory(prefix="flotilla-bench.", dir=temporary_parent())))
+        folder = stack.enter_context(targets.data_folder())
         nodes = stack.enter_context(LocalCluster(plan(folder, size)))
         target = targets.Flotilla(nodes, folder)
         run_load(puts.fill(), target, [])

@@ -101,9 +101,15 @@ Target = Flotilla | Etcd | Echo
 
 
 @contextlib.contextmanager
-def fresh(case: Case) -> Iterator[Target]:
+def data_folder() -> Iterator[pathlib.Path]:
+    """A temporary directory on a real disk."""
     with tempfile.TemporaryDirectory(prefix="flotilla-bench.", dir=temporary_parent()) as name:
-        folder = pathlib.Path(name)
+        yield pathlib.Path(name)
+
+
+@contextlib.contextmanager
+def fresh(case: Case) -> Iterator[Target]:
+    with data_folder() as folder:
         if case.store == "etcd":
             with etcd.EtcdCluster(etcd.program(), folder, case.nodes) as anchor:
                 yield Etcd(anchor, case, folder)
