@@ -6,8 +6,8 @@ import pathlib
 from collections.abc import Iterator
 
 ROOT = pathlib.Path("/sys/fs/cgroup")
-# A process that has used its share stops for the rest of a period. With the usual 100 ms, those
-# pauses would limit the rate, and not the CPU.
+# A process that has used its share stops for the rest of a period. The usual period of 100 ms
+# would make those pauses five times as long.
 PERIOD_US = 20_000
 
 
